@@ -6,6 +6,8 @@ SeaweedFS behind a proxy that adds 20 ms to each request. Needs an idle machine.
   large    for each of --gb, with a disk cache of a tenth of the data: the requests and the space
            that loading takes, cold GETs, and the time until a new node serves its share
   attach   for each of --gb, the time until a new cluster serves the keyspace of a lost one
+  log-only the cluster's CPU time for a pipelined SET with one full and two log-only replicas,
+           against three full replicas
 """
 import argparse
 import contextlib
@@ -29,7 +31,7 @@ import s3_server  # noqa: E402
 ADDED_SECONDS = 0.020
 URL = f"s3://{s3_server.BUCKET}/bench"
 SHARED = ("--storage", "shared", "--store", "cold")
-LOCAL_DATABASE = shards.DATABASE + 1
+SECOND_DATABASE = shards.DATABASE + 1
 VALUE_BYTES = 16 << 10
 SHARDS = 8
 MB = 1 << 20
@@ -89,9 +91,9 @@ def wait_until_idle(system: Any) -> None:
 
 def cached(args: argparse.Namespace) -> None:
     with store(), cluster(args, 1) as system:
-        admin(system, "keyspace", "create", "local", "--db", LOCAL_DATABASE, "--shards", 1,
+        admin(system, "keyspace", "create", "local", "--db", SECOND_DATABASE, "--shards", 1,
               "--replicas", args.nodes, *shards.NEVER_CUT)
-        databases = {"local": LOCAL_DATABASE, "shared": shards.DATABASE}
+        databases = {"local": SECOND_DATABASE, "shared": shards.DATABASE}
         for shard in json.loads(fetch(system.http[0], "/admin/shards"))["shards"]:
             admin(system, "shard", "transfer", shard["id"], "--to", "n1", "--pin")
         for database in databases.values():
@@ -101,6 +103,33 @@ def cached(args: argparse.Namespace) -> None:
             shards.in_turn(args, f"{title}, 64 clients", {
                 name: shards.way(args, system, system.ports[:1], database, *flags)
                 for name, database in databases.items()})
+
+
+def first_shard(system: Any, keyspace: str) -> Any:
+    command = [systems.OSTRAKA, "keyspace", "show", keyspace, "--json", "--endpoint",
+               f"127.0.0.1:{system.http[0]}"]
+    return json.loads(subprocess.check_output(command))["shards"][0]
+
+
+def log_only(args: argparse.Namespace) -> None:
+    with store(), cluster(args, 1) as system:
+        admin(system, "keyspace", "create", "thin", "--db", SECOND_DATABASE, "--shards", 1,
+              "--replicas", 1, "--log-replicas", args.nodes - 1, *SHARED, *shards.NEVER_CUT)
+        for shard in json.loads(fetch(system.http[0], "/admin/shards"))["shards"]:
+            admin(system, "shard", "transfer", shard["id"], "--to", "n1", "--pin")
+        wait_for(lambda: len(first_shard(system, "thin").get("log_only", ())) == args.nodes - 1)
+
+        def load(database: int) -> shards.Report:
+            """Includes the flushes and compactions that follow it, or the next load would pay."""
+            before = sum(system.cpu_seconds())
+            report = shards.end(shards.begin(system.ports[:1], database, "--pipeline", 16,
+                                             "--duration", args.seconds))
+            wait_until_idle(system)
+            return {"rate": report["throughput"], "p50_ms": report["p50_ms"],
+                    "cpu_us": (sum(system.cpu_seconds()) - before) * 1e6 / report["operations"]}
+        shards.in_turn(args, "SET, 64 clients, pipelines of 16; the goal for CPU is 0.6", {
+            "full replicas": lambda: load(shards.DATABASE),
+            "one full replica": lambda: load(SECOND_DATABASE)})
 
 
 def print_usage(system: Any) -> None:
@@ -187,12 +216,14 @@ def main() -> None:
     parser.add_argument("--gb", type=shards.above_zero(float), nargs="+", default=[1, 10],
                         help="sizes of the data; the store needs three times the space (1 10)")
     parser.add_argument("--rounds", type=shards.above_zero(int), default=5,
-                        help="in which the loads of `cached` take turns (5)")
-    args = figure_flags.parse(parser, ("cached", "large", "attach"))
+                        help="in which the loads of `cached` and `log-only` take turns (5)")
+    args = figure_flags.parse(parser, ("cached", "large", "attach", "log-only"))
     if not s3_server.weed():
         sys.exit(s3_server.MISSING)
     if "cached" in args.figures:
         cached(args)
+    if "log-only" in args.figures:
+        log_only(args)
     for gigabytes in args.gb if "large" in args.figures else ():
         large(args, gigabytes)
     for gigabytes in args.gb if "attach" in args.figures else ():
