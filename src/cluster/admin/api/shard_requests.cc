@@ -127,6 +127,9 @@ Reply list_shards(const RequestContext& context, const model::Directory& directo
          {"hot_key", is_hot ? Json(cluster::printable(leader->hot_keys.at(shard.id))) : Json()},
          {"pinned", cluster::ManualPlacement::is_pinned(directory, shard.id)},
          {"doing", activity_of(context, shard.id, directory)}});
+    for (const model::NodeId node : shard.log_only_nodes) {
+      list.back()["log_only"].push_back(context.name_of(node));
+    }
     if (std::string failure = cluster::ManualPlacement::failure_of(directory, shard.id);
         !failure.empty()) {
       list.back()["failure"] = std::move(failure);
