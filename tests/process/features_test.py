@@ -123,6 +123,18 @@ def check_split_and_merge(keyspace):
     wait_until(lambda: len(shards(keyspace)) == len(before), "the halves are merged")
 
 
+def check_log_only_replicas(keyspace):
+    def wait_for(wanted):
+        wait_until(lambda: {tuple(each.get("log_only", ())) for each in shards(keyspace)
+                            if len(each["copies"]) == 3} == {wanted},
+                   f"{keyspace.name} has the log-only replicas {wanted}")
+    alter(keyspace, replicas=2, log_replicas={"far": 1})
+    wait_for((FAR_NODE,))
+    returns(b"v", "SET logged v; GET logged")(keyspace)
+    alter(keyspace, replicas=3, log_replicas={})
+    wait_for(())
+
+
 def check_read_replicas(keyspace):
     voters = alter(keyspace, read_replicas={"far": 1})["replicas"]
 
@@ -191,6 +203,7 @@ def checks(cluster, stack):
     yield "Change stream", [check_change_stream]
     yield "Size limit", [check_size_limit]
     yield "Splits and merges", [check_split_and_merge]
+    yield "Log-only replicas", [check_log_only_replicas]
     yield "Read replicas", [check_read_replicas]
     yield "Backup and restore", [restored_from(cluster, stack)]
     yield "Copied to a standby", [standby_of(cluster, stack)]

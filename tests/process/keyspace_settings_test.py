@@ -26,6 +26,7 @@ KEYSPACES: dict[str, Settings] = {
     "zones": {"database": 21, "shards": 2, "split_bytes": 0, "split_ops": 0,
               "zone_replicas": {"n1": 1}, "read_replicas": {"n2": 1}},
     "shared": {"database": 22, "storage": "shared", "store": "cold"},
+    "logs": {"database": 27, "replicas": 2, "log_replicas": {"n3": 1}},
     "revisions": {"database": 23, "api": "etcd", "compact_after_ms": 800_000},
     "backups": {"database": 24, "replication": "primary-backup", "mode": "availability",
                 "sync": 1, "alone_after_ms": 2000},
@@ -126,9 +127,11 @@ def check_standby(cluster: Cluster, defaults: Settings) -> None:
             is_absent = any(ROWS[field].standby == "absent" for field in settings)
             assert is_absent == (name in unfollowed), (name, unfollowed)
             if not is_absent:
-                expect(standby, name,
-                       {field: defaults.get(field) if ROWS[field].standby == "own" else value
-                        for field, value in settings.items()})
+                wanted = {field: defaults.get(field) if ROWS[field].standby == "own" else value
+                          for field, value in settings.items()}
+                if "log_replicas" in settings:  # the standby makes every voter a full replica
+                    wanted["replicas"] += sum(settings["log_replicas"].values())
+                expect(standby, name, wanted)
         for name, settings in ALTERED.items():
             order(cluster.nodes[0], "keyspace", "alter", name, *flags(settings))
             expect(standby, name, settings)

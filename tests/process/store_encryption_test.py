@@ -10,6 +10,7 @@ from backups import ask, create_keyspace, running
 from harness import wait_until
 from program import FAILED, begin, end, order
 from shared_storage_test import ARCHIVE, SHARED, refused, wait_for_warning, wait_until_flushed
+from store_attach_test import wait_for_checkpoint
 
 FLAGS = ("--store-flush-after", "1s", "--store-collect-every", "1s", "--store-cache-mb", "0",
          "--cache-mb", "0")
@@ -71,7 +72,18 @@ def rotate_under_load(node, bucket, key_file):
         is_done.set()
         writer.join()
     wait_until_flushed([node])
+    wait_for_checkpoint(node)
     return written
+
+
+def check_attach(url, key_file, written):
+    """The bucket and the key file are enough for a new cluster."""
+    with running(1, FLAGS) as cluster:
+        node = cluster.nodes[0]
+        refused(node, "with --store-key-file", "store", "attach", url, "--yes")
+        restart(node, key_file)
+        order(node, "store", "attach", url, "--yes")
+        assert ask(node, ARCHIVE, *(("GET", name) for name in written)) == [SECRET] * len(written)
 
 
 def check_encrypted_node_needs_no_consent(top, url, key_file):
@@ -106,6 +118,7 @@ def check_store(top):
         restart(node, key_file)
         values = ask(node, ARCHIVE, *(("GET", name) for name in written))
         assert values == [SECRET] * len(written)
+    check_attach(url, key_file, written)
     check_encrypted_node_needs_no_consent(top, url, key_file)
     assert not has_secret(bucket)
 
