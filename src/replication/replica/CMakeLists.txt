@@ -12,10 +12,10 @@ ostraka_module(
           clock/clock_fence.cc membership_target.cc clock/node_clocks.cc quiescence/node_leases.cc quiescence/node_promises.cc replica.cc
           reactor_services.cc driver/eviction.cc
   HEADERS quiescence/active_shards.h clock/clock_fence.h initial_log.h listener.h membership_target.h clock/node_clocks.h quiescence/node_leases.h quiescence/node_promises.h options.h read.h replica.h
-          proposals/group_commit.h proposals/write_throttle.h main_reactor.h reactor_services.h reads/read_index_frame.h
+          log/log_retention.h proposals/group_commit.h proposals/write_throttle.h main_reactor.h reactor_services.h reads/read_index_frame.h
   INTERNAL_HEADERS driver/apply_loop.h driver/borrowed_effects.h clock/suspend_detector.h driver/timer_alignment.h driver/replica_impl.h driver/deferred.h driver/driver.h
                    proposals/table_gate.h
-                   proposals/expected_command.h proposals/proposal_queue.h driver/leader_maintenance.h log/log_cache.h log/log_retention.h
+                   proposals/expected_command.h proposals/proposal_queue.h driver/leader_maintenance.h log/log_cache.h
                    clock/log_clock.h driver/outbox.h clock/peer_clocks.h proposals/open_entry.h clock/protocol_clock.h clock/lease_stamps.h
                    driver/exclusive_step.h driver/eviction.h proposals/primary_backup_commands.h
                    reads/reads.h driver/ring_queue.h scripts/script_round.h scripts/script_view.h scripts/suspending_dry_run.h reads/stale_reads.h
