@@ -40,16 +40,19 @@ def lose_site(cluster, kubernetes, maps, zone, pods):
     """A data centre has the leader when it is lost."""
     lost = nodes_of(cluster, zone)
     survivor = next(node for node in cluster.nodes if node not in lost)
-    shard = await_placement(survivor, "etcd", voters=5, log_only=1)
-    if zone != "w":
-        wait_until(lambda: tool(survivor, "shard", "transfer", shard["id"], "--to",
-                                lost[0].name).returncode == 0, f"{lost[0].name} leads")
+
+    def is_ready():
+        shard = await_placement(survivor, "etcd", voters=5, log_only=1)
+        return (zone in ("w", cluster.node(shard["leader"]).zone) or
+                tool(survivor, "shard", "transfer", shard["id"], "--to",
+                     lost[0].name).returncode == 0)
     for _ in range(20):
         maps.create()
+    wait_until(is_ready, f"site {zone} is ready to be lost")
     kubernetes.scale(pods)
+    began = time.monotonic()
     for node in lost:
         node.kill()
-    began = time.monotonic()
     maps.create()
     print(f"writes resume {time.monotonic() - began:.1f} s after the loss of {zone}", flush=True)
     maps.check()

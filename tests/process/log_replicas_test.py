@@ -31,9 +31,9 @@ def survive(victims, survivor, database, what):
     """The last writes are acknowledged just before the loss, so that no checkpoint has them."""
     values = {f"{what} {i}": b"%d" % i * 100 for i in range(200)}
     insist(survivor, database, lambda client: client.mset(values))
+    began = time.monotonic()
     for node in victims:
         node.kill()
-    began = time.monotonic()
     insist(survivor, database, lambda client: client.set("after", what))
     print(f"writes resume {time.monotonic() - began:.1f} s after the loss of {what}", flush=True)
     assert insist(survivor, database, lambda client: client.mget(values)) == list(values.values())
