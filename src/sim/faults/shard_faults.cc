@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <charconv>
 #include <iterator>
+#include <utility>
 
 namespace ostraka::sim::internal {
 namespace {
@@ -93,11 +94,21 @@ void recover(World& world, model::ShardId shard) {
       [&world](const Operator::Answer& answer) { world.note("recovery: " + answer.body); });
 }
 
-void drain(World& world, const std::string& name, bool drains) {
+void drain(
+    World& world, const std::string& name, bool drains,
+    Operator::OnAnswer on_answer = [](const Operator::Answer&) {}) {
   world.mark(drains ? "drained" : "undrained");
   world.admin_operator().insist(
       "node/change", R"({"name":")" + name + R"(","draining":)" + (drains ? "true}" : "false}"),
-      [](const Operator::Answer&) {});
+      std::move(on_answer));
+}
+
+// The second request waits for the first, or a retry of the first could drain the node for good.
+void drain_until(World& world, const std::string& name, base::Instant end) {
+  drain(world, name, true, [&world, name, end](const Operator::Answer&) {
+    world.scheduler().schedule(std::max(end, world.now()), sim_ports::OwnerId{},
+                               [&world, name] { drain(world, name, false); });
+  });
 }
 
 }  // namespace
@@ -143,9 +154,7 @@ void inject_shard_fault(World& world, const std::string& kind) {
   base::Prng& prng = world.prng();
   const std::string& node = world.names()[prng.below(world.names().size())];
   if (kind == "shard_drain") {
-    drain(world, node, true);
-    world.scheduler().schedule(world.now() + base::Duration::milliseconds(prng.between(500, 6000)),
-                               sim_ports::OwnerId{}, [&world, node] { drain(world, node, false); });
+    drain_until(world, node, world.now() + base::Duration::milliseconds(prng.between(500, 6000)));
     return;
   }
   const auto& held = world.shard_inspector().watch().held();
