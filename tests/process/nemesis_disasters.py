@@ -134,14 +134,9 @@ class Disasters:
         shards = self.checks.listed("shards")
         names = {each["database"]: each["name"] for each in self.checks.listed("keyspaces")}
 
-        views = [self.cluster.members()[0].admin("keyspace/show", {"name": name})
-                 for name in names.values()]
-        log_only = {shard["id"]: shard.get("log_only", ())
-                    for view in views for shard in view.get("shards", ())}
-
         def held_by(node):
             return [keyspace for keyspace in self.ledgers if keyspace.linearizable and all(
-                node.name in set(shard["copies"]) - set(log_only.get(shard["id"], ()))
+                node.name in set(shard["copies"]) - set(shard.get("log_only", ()))
                 for shard in shards if shard["keyspace"] == names.get(keyspace.database))]
         survivor = max(self.cluster.members(), key=lambda node: len(held_by(node)))
         held = held_by(survivor)
