@@ -185,25 +185,7 @@ base::Result<AttachRequest> parse_attach(const std::string& body) {
   return request;
 }
 
-// The record of the attached store. A read-only store is the old folder itself.
-base::Status add_attached_store(model::Directory& directory, const std::string& name,
-                                model::ObjectStoreRecord store, const AttachRequest& request,
-                                const cluster::StoreFindings& found, std::uint64_t fork) {
-  OSTRAKA_TRY(check_store_count(directory.stores));
-  codec::StoreState state = codec::state_of(store);
-  state.allows_plaintext = request.allows_plaintext;
-  state.is_own_keyspace = false;
-  state.fork = fork;
-  state.is_read_only = request.is_read_only;
-  store.state = codec::encode_store_state(state);
-  if (!request.takes_folder()) {
-    directory.stores.by_name[name] = std::move(store);
-    return {};
-  }
-  directory.stores.by_name[name] = cluster::moved_store(store, {store.url, found.folder});
-  return record_findings(found, name, directory);
-}
-
+// Adds the record of the attached store to `directory`. A read-only store is the old folder itself.
 base::Result<cluster::AttachPlan> plan_with_store(model::Directory& directory,
                                                   const cluster::StoreSurvey& survey,
                                                   const AttachRequest& request,
@@ -211,7 +193,20 @@ base::Result<cluster::AttachPlan> plan_with_store(model::Directory& directory,
                                                   std::uint64_t fork) {
   OSTRAKA_ASSIGN(cluster::AttachPlan plan,
                  cluster::plan_attach(directory, survey, request.options));
-  OSTRAKA_TRY(add_attached_store(directory, plan.store, survey.store, request, found, fork));
+  OSTRAKA_TRY(check_store_count(directory.stores));
+  model::ObjectStoreRecord store = survey.store;
+  codec::StoreState state = codec::state_of(store);
+  state.allows_plaintext = request.allows_plaintext;
+  state.is_own_keyspace = false;
+  state.fork = fork;
+  state.is_read_only = request.is_read_only;
+  store.state = codec::encode_store_state(state);
+  if (!request.takes_folder()) {
+    directory.stores.by_name[plan.store] = std::move(store);
+    return plan;
+  }
+  directory.stores.by_name[plan.store] = cluster::moved_store(store, {store.url, found.folder});
+  OSTRAKA_TRY(record_findings(found, plan.store, directory));
   return plan;
 }
 
@@ -222,8 +217,7 @@ cluster::StoreSearches::Job attach_job(model::Directory directory, const AttachR
   directory.shards.clear();
   return [known = std::move(directory), request,
           found](tables::TableCache& cache) -> base::Result<cluster::StoreSurvey> {
-    OSTRAKA_ASSIGN(const cluster::StoreSurvey survey,
-                   cluster::survey_store(cache, request.location));
+    OSTRAKA_ASSIGN(cluster::StoreSurvey survey, cluster::survey_store(cache, request.location));
     if (!request.takes_folder()) {
       return survey;
     }

@@ -116,7 +116,7 @@ bool LogRetention::may_drop_data() const {
   if (!confirmed_.has_value() || answered_in_ != env_.protocol.status().term ||
       !bounds.has_value() || env_.state_machine.freeze().has_value() ||
       !members.is_log_only(env_.self) ||
-      env_.state_machine.configuration() == nullptr ||  // a reload has failed half way
+      env_.state_machine.configuration() == nullptr ||
       members != *env_.state_machine.configuration()) {
     return false;
   }
