@@ -115,8 +115,7 @@ bool LogRetention::may_drop_data() const {
   const std::optional<model::ShardBounds>& bounds = env_.state_machine.bounds();
   if (!confirmed_.has_value() || answered_in_ != env_.protocol.status().term ||
       !bounds.has_value() || env_.state_machine.freeze().has_value() ||
-      !members.is_log_only(env_.self) ||
-      env_.state_machine.configuration() == nullptr ||
+      !members.is_log_only(env_.self) || env_.state_machine.configuration() == nullptr ||
       members != *env_.state_machine.configuration()) {
     return false;
   }

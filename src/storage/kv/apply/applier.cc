@@ -102,12 +102,15 @@ base::Status Applier::apply_one(const port::LogEntry& entry, ApplyListener& list
       OSTRAKA_TRY(apply_configuration(entry));
       break;
     case protocol::EntryKind::data:
- if (!state_.meta.is_log_only()) [[likely]] { return apply_data(entry, listener); }
- // The log time is the clock of a log-only leader.
- if (const auto header = codec::EntryReader(entry.payload.view()).header(); header.has_value()) {
- state_.meta.applied.log_time = std::max(state_.meta.applied.log_time, header->log_time);
- }
- break;
+      if (!state_.meta.is_log_only()) [[likely]] {
+        return apply_data(entry, listener);
+      }
+      // The log time is the clock of a log-only leader.
+      if (const auto header = codec::EntryReader(entry.payload.view()).header();
+          header.has_value()) {
+        state_.meta.applied.log_time = std::max(state_.meta.applied.log_time, header->log_time);
+      }
+      break;
   }
   note_applied(entry);
   return {};
