@@ -7,6 +7,7 @@
 #include "cluster/directory/keyspace_definition.h"
 #include "cluster/json_fields.h"
 #include "cluster/json_text.h"
+#include "cluster/membership/members.h"
 #include "cluster/shared_storage/recovery/recovery_plan.h"
 #include "cluster/shared_storage/shared_storage_service.h"
 #include "cluster/shared_storage/store_definition.h"

@@ -334,7 +334,8 @@ TEST_F(PlacementTest, AReplicaIsDeletedOnlyByADirectoryReadAfterItFellSilent) {
                                   .report_of = [&elsewhere](model::ShardId) { return &elsewhere; },
                                   .log = machine.log,
                                   .self = self,
-                                  .state = {.learns_bounds = true}});
+                                  .state = {.learns_bounds = true},
+                                  .loader = {}});
   const auto applied = [&] { return store(index).find(kFirst)->applied(); };
   pass(Duration::milliseconds(100));
 
