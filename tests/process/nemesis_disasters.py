@@ -156,6 +156,10 @@ class Disasters:
             now = [shard for shard in self.cluster.listed("shards") if shard["keyspace"] in own]
             return [s for s in now if s["leader"] != survivor.name] if now else "no shard is listed"
         self.checks.wait(unserved, f"{survivor.name} serves the replicas that it held")
+        # An old cursor waits for the change logs of former shards until those are dropped.
+        for name in {shard["keyspace"] for shard in self.checks.listed("shards")
+                     if "~" in shard["keyspace"] and shard["leader"] != survivor.name}:
+            self.checks.insist("keyspace", "drop", name, "--yes")
         for keyspace in held:
             self.checks.check_ledger(survivor, self.ledgers[keyspace])
             self.checks.check_writable(survivor, keyspace)
