@@ -171,13 +171,21 @@ class Run:
         time.sleep(max(0.5, began + seconds - time.monotonic()))
         self.ending.set()
         self.cluster.note("the faults end")
-        self.checks.wait(self.tasks.running, "every command has ended")
-        # The drawn zone settings may be impossible with the nodes that are left.
-        for keyspace in (RANGES, SLOTS) if "zones" in operations else ():
+        self.checks.wait(lambda: self.running_commands("zones" in operations),
+                         "every command has ended")
+
+    def running_commands(self, has_zones):
+        """Also resets the drawn zone settings. They may be impossible with the nodes that are
+        left, and the removal of a zone's last node then waits for the operator."""
+        running = self.tasks.running()
+        if running and self.has_all_zones():
+            return running
+        for keyspace in (RANGES, SLOTS) if has_zones else ():
             self.checks.insist("keyspace", "alter", keyspace.name, "--zone-replicas", "",
                                "--read-replicas", "", "--prefer-leader", "")
         if not self.has_all_zones():
             self.end_two_sites()
+        return running
 
     def has_all_zones(self):
         return {node.zone for node in self.cluster.in_state(MEMBER)
