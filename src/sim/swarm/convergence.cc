@@ -175,6 +175,10 @@ std::string obstacle(World& world, MemberOperator& members, bool is_late) {
   std::string found = members.reconcile();
   if (found.empty()) {
     found = remove_zone_settings(world);
+    if (!found.empty() && is_late) {
+      // The change is refused during a migration, which may be waiting for a lost shard.
+      unfinished_operations(world, is_late);
+    }
   }
   if (found.empty()) {
     found = remove_witnesses(world);
