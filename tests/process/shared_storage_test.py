@@ -111,7 +111,8 @@ def check_warning_ends_without_an_upload(cluster, store):
     first, leader = cluster.nodes[0], cluster.node("n4")
     store.set_reachable(False)
     ask(first, ARCHIVE, ("SET", "key0000", VALUES["key0000"]))
-    wait_until(lambda: b"a flush failed" in leader.output(), "an upload fails")
+    # A checkpoint may fail first, and no flush starts while the store is known to be down.
+    wait_until(lambda: not metric(leader, "ostraka_store_up"), "the store counts as down")
     for shard in first.listed("shards"):
         order(first, "shard", "transfer", shard["id"], "--to", "n1", "--pin")
     store.set_reachable(True)

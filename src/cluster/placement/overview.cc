@@ -218,11 +218,12 @@ Overview overview(const ClusterInfo& cluster_info) {
           const NodeInfo& node = *cluster.at(replica.node).node;
           return replica.voter && replica.caught_up && node.alive && !node.declared_dead;
         }));
-    all.under_replicated +=
-        policy != nullptr && sound < policy->voters + model::voter_count_of(*policy->keyspace) -
-                                         placed_voters_of(*policy->keyspace)
-            ? 1
-            : 0;
+    if (policy != nullptr) {
+      const model::KeyspaceRecord& keyspace = *policy->keyspace;
+      const std::size_t wanted =
+          has_log_zones(keyspace) ? model::voter_count_of(keyspace) : policy->voters;
+      all.under_replicated += sound < wanted ? 1 : 0;
+    }
     all.without_leader += cluster.at(shard.leader).node->alive ? 0 : 1;
   }
   return all;

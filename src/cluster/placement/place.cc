@@ -96,7 +96,8 @@ ClusterInfo with_enough_nodes(const ClusterInfo& cluster_info,
            !is_excluded_zone(record, model::zone_in(node.labels));
   };
   const auto up = static_cast<std::size_t>(std::ranges::count_if(usable.nodes, is_up));
-  const std::size_t wanted = voters_of(std::min(placed_voters_of(record), up), record);
+  const std::size_t wanted =
+      voters_of(std::min(placed_voters_of(record, usable.nodes), up), record);
   auto undrained = static_cast<std::size_t>(std::ranges::count_if(
       usable.nodes, [&is_up](const NodeInfo& node) { return is_up(node) && !node.draining; }));
   for (NodeInfo& node : usable.nodes) {

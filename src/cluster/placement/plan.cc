@@ -242,7 +242,7 @@ class Planner {
       cluster_.add(to, leader_amounts(shard));
     }
     if (step.kind == StepKind::change_voters &&
-        !logs_.add_voters(index_of(shard), *cluster_.policy_of(shard.keyspace), step)) {
+        !logs_.add_voters(index_of(shard), cluster_, step)) {
       return;
     }
     has_step_[index_of(shard)] = true;

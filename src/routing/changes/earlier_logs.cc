@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <optional>
 #include <string>
+#include <utility>
 
 namespace ostraka::changes {
 namespace {
@@ -42,10 +43,14 @@ port::Task<base::Result<std::optional<EarlierLog>>> survey_log(Requests* request
 port::Task<base::Result<std::vector<EarlierLog>>> survey_earlier_logs(
     Shards* shards, std::vector<model::KeyspaceId> predecessors) {
   Requests requests(co_await port::ThisExecutor(), *shards);
+  co_return co_await survey_earlier_logs(&requests, std::move(predecessors));
+}
+
+port::Task<base::Result<std::vector<EarlierLog>>> survey_earlier_logs(
+    Requests* requests, std::vector<model::KeyspaceId> predecessors) {
   std::vector<EarlierLog> logs;
   for (const model::KeyspaceId keyspace : predecessors) {
-    OSTRAKA_CO_ASSIGN(const std::optional<EarlierLog> log,
-                      co_await survey_log(&requests, keyspace));
+    OSTRAKA_CO_ASSIGN(const std::optional<EarlierLog> log, co_await survey_log(requests, keyspace));
     if (log.has_value()) {
       logs.push_back(*log);
     }

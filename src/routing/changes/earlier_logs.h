@@ -15,6 +15,8 @@
 
 namespace ostraka::changes {
 
+class Requests;
+
 struct EarlierLog {
   model::KeyspaceId keyspace;
   codec::Timestamp complete_after = 0;
@@ -25,6 +27,9 @@ struct EarlierLog {
 // keyspace that was dropped or has no stream.
 port::Task<base::Result<std::vector<EarlierLog>>> survey_earlier_logs(
     Shards* shards, std::vector<model::KeyspaceId> predecessors);
+// The same through the caller's requests, which can name a shard that does not answer.
+port::Task<base::Result<std::vector<EarlierLog>>> survey_earlier_logs(
+    Requests* requests, std::vector<model::KeyspaceId> predecessors);
 
 // The logs that lead without a gap to a log that is complete after `start`, from the newest.
 [[nodiscard]] std::vector<EarlierLog> logs_leading_to(codec::Timestamp start,

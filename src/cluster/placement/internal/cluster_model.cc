@@ -92,6 +92,21 @@ std::size_t voters_of(std::size_t count, const model::KeyspaceRecord& keyspace) 
   return count >= 5 ? 5 : count >= 3 ? 3 : count > 0;
 }
 
+std::size_t placed_voters_of(const model::KeyspaceRecord& keyspace,
+                             std::span<const NodeInfo> nodes) {
+  std::size_t voters = model::voter_count_of(keyspace);
+  for (const auto& [zone, wanted] : keyspace.log_replicas) {
+    const auto keeps_logs = [&](const NodeInfo& node) {
+      return !node.declared_dead && !node.draining && model::zone_in(node.labels) == zone;
+    };
+    if (is_log_zone(keyspace, zone)) {
+      const auto usable = static_cast<std::size_t>(std::ranges::count_if(nodes, keeps_logs));
+      voters -= std::min<std::size_t>(wanted, usable);
+    }
+  }
+  return voters;
+}
+
 Misplacement joining(const Policy& policy, std::span<NodeLoad* const> replicas,
                      const NodeLoad& more) {
   Misplacement sum = policy.excludes(more) ? kInReadZone : 0;
@@ -205,9 +220,9 @@ void Cluster::add_domains(const std::string& label) {
 }
 
 void Cluster::add_policy(const model::KeyspaceRecord& keyspace) {
-  Policy policy{
-      .keyspace = &keyspace,
-      .voters = voters_of(std::max<std::size_t>(placed_voters_of(keyspace), 1), keyspace)};
+  const std::size_t placed = placed_voters_of(keyspace, cluster_info_.nodes);
+  Policy policy{.keyspace = &keyspace,
+                .voters = voters_of(std::max<std::size_t>(placed, 1), keyspace)};
   policy.labels.push_back(0);
   for (const std::string& label : keyspace.spread) {
     const auto found =

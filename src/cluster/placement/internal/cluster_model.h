@@ -98,10 +98,10 @@ struct Policy {
 // with primary-backup or beside zones of log-only replicas; 0 for 0.
 [[nodiscard]] std::size_t voters_of(std::size_t count, const model::KeyspaceRecord& keyspace);
 
-// The voters of a shard, except those in the zones for log-only replicas.
-[[nodiscard]] inline std::size_t placed_voters_of(const model::KeyspaceRecord& keyspace) {
-  return has_log_zones(keyspace) ? keyspace.replicas : model::voter_count_of(keyspace);
-}
+// The voters of a shard, except those in the zones for log-only replicas. If such a zone has too
+// few nodes, full replicas take their votes, so that the shard still tolerates a node's failure.
+[[nodiscard]] std::size_t placed_voters_of(const model::KeyspaceRecord& keyspace,
+                                           std::span<const NodeInfo> nodes);
 [[nodiscard]] Misplacement misplacement(const Policy& policy, std::span<NodeLoad* const> replicas);
 // The misplacement that one more replica adds; negative if it provides a preferred leader.
 [[nodiscard]] Misplacement joining(const Policy& policy, std::span<NodeLoad* const> replicas,

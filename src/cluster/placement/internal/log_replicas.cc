@@ -106,6 +106,21 @@ ZoneMembers members_in(const std::string& zone, const ShardInfo& shard, Cluster&
   return members;
 }
 
+// Whether a responding node is about to get a log-only voter that the shard lacks.
+bool awaits_log_voter(const ShardInfo& shard, const Policy& policy, Cluster& cluster) {
+  return std::ranges::any_of(policy.excluded, [&](const NodeLoad* place) {
+    const std::string zone = model::zone_in(place->node->labels);
+    const auto replica = std::ranges::find(shard.replicas, place->node->id, &ReplicaInfo::node);
+    return is_log_zone(*policy.keyspace, zone) && place->node->alive && place->keeps_logs() &&
+           (replica == shard.replicas.end() || !replica->voter) &&
+           members_in(zone, shard, cluster).staying.size() < policy.keyspace->log_replicas.at(zone);
+  });
+}
+
+std::size_t voters_in(const ShardInfo& shard) {
+  return static_cast<std::size_t>(std::ranges::count_if(shard.replicas, &ReplicaInfo::voter));
+}
+
 }  // namespace
 
 LogReplicas::LogReplicas(const ClusterInfo& cluster_info) : whole_(cluster_info) {
@@ -137,7 +152,8 @@ LogReplicas::LogReplicas(const ClusterInfo& cluster_info) : whole_(cluster_info)
   }
 }
 
-bool LogReplicas::add_voters(std::size_t shard, const Policy& policy, Step& step) const {
+bool LogReplicas::add_voters(std::size_t shard, Cluster& cluster, Step& step) const {
+  const Policy& policy = *cluster.policy_of(whole_.shards[shard].keyspace);
   const std::vector<ReplicaInfo>& others = rest().shards[shard].replicas;
   for (const ReplicaInfo& replica : whole_.shards[shard].replicas) {
     if (replica.voter && std::ranges::count(others, replica.node, &ReplicaInfo::node) == 0) {
@@ -145,6 +161,12 @@ bool LogReplicas::add_voters(std::size_t shard, const Policy& policy, Step& step
     }
   }
   std::ranges::sort(step.voters);
+  // A full replica that votes in place of a log-only one stays until that one votes.
+  if (step.voters.size() <
+          std::min(voters_in(whole_.shards[shard]), model::voter_count_of(*policy.keyspace)) &&
+      awaits_log_voter(whole_.shards[shard], policy, cluster)) {
+    return false;
+  }
   const auto log_only =
       std::ranges::count_if(whole_.shards[shard].replicas, [&step](const ReplicaInfo& replica) {
         return replica.log_only && std::ranges::binary_search(step.voters, replica.node);
@@ -192,10 +214,13 @@ std::optional<Step> LogReplicas::next_step_in(const std::string& zone, std::size
                               : std::nullopt;
   }
   if (is_short) {
-    const model::NodeId to = take_emptiest(zone, policy, shard);
-    return to.is_none() ? std::nullopt
-                        : std::optional(log_replica_step(StepKind::add_log_only_learner, to,
-                                                         "its zone needs a log-only replica"));
+    if (const model::NodeId to = take_emptiest(zone, policy, shard); !to.is_none()) {
+      return log_replica_step(StepKind::add_log_only_learner, to,
+                              "its zone needs a log-only replica");
+    }
+    if (leaves.is_none() || voters_in(shard) <= model::voter_count_of(*policy.keyspace)) {
+      return std::nullopt;  // no full replica has taken its vote yet
+    }
   }
   if (!leaves.is_none()) {
     return exchange_voter(shard, {}, leaves);

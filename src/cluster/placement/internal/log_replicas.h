@@ -27,9 +27,9 @@ class LogReplicas {
   // The same shards in the same order, without the replicas in the zones for log-only replicas.
   [[nodiscard]] const ClusterInfo& rest() const { return rest_.has_value() ? *rest_ : whole_; }
 
-  // Completes a change_voters step that was planned from rest(). Returns false if too few full
-  // replicas would be left. `shard` is an index into ClusterInfo::shards, here and below.
-  [[nodiscard]] bool add_voters(std::size_t shard, const Policy& policy, Step& step) const;
+  // Completes a change_voters step that was planned from rest(). Returns false if too few voters or
+  // full replicas would be left. `shard` is an index into ClusterInfo::shards, here and below.
+  [[nodiscard]] bool add_voters(std::size_t shard, Cluster& cluster, Step& step) const;
   // A step without its shard; none if nothing is needed or possible. `is_merging`: the two shards
   // of a merge need their full replicas on the same nodes, so no role is given by number.
   [[nodiscard]] std::optional<Step> next_step(std::size_t shard, const Policy& policy,

@@ -304,6 +304,31 @@ TEST_F(ChangeStreamTest, AnIdleCursorOutlivesTheFormerShards) {
   EXPECT_THAT(tell(2, "XREAD STREAMS @ " + ids[0]), StartsWith("-CURSOREXPIRED"));
 }
 
+TEST_F(ChangeStreamTest, AnErrorNamesTheFormerShardThatACursorWaitsFor) {
+  create_lone();
+  retain("lone", 3'600'000);
+  const auto former = map().shards(map().database(18)->id).front().id;
+  pipeline(0, {"SELECT 18", "SET k 1"});
+  const model::KeyspaceId source = map().database(18)->id;
+  const auto has_accepted = [this](const std::string& body) {
+    return run_until([&] { return post(0, "keyspace/alter", body).contains(" 200 "); });
+  };
+  ASSERT_TRUE(has_accepted(R"({"name":"lone","engine":"zab","replicas":3})"));
+  ASSERT_TRUE(run_until([&] { return map().database(18)->id != source; }, Duration::seconds(90)));
+  ASSERT_TRUE(
+      has_accepted(fmt::format(R"({{"name":"{}","replicas":1}})", map().keyspace(source)->name)));
+  wait(Duration::seconds(30));
+  ASSERT_EQ(map().shards(source).front().replica_nodes.size(), 1U);
+  const std::size_t owner = machine_of(map().shards(source).front().replica_nodes.front());
+  const std::size_t other = (owner + 1) % 3;
+  clients_[owner].close();
+  machines_[owner]->crash();
+  ASSERT_TRUE(run_until([&] { return say(other, "SELECT 18") == "OK"; }));
+  ASSERT_TRUE(run_until([&] { return say(other, "GET k") == "1"; }));
+  EXPECT_THAT(say(other, "XREAD STREAMS ostraka:changes:lone 0"),
+              HasSubstr(fmt::format("shard {} does not answer", former.value())));
+}
+
 TEST_F(ChangeStreamTest, AReplacementExpiresEveryCursor) {
   create(R"("name":"restored","database":18,"changes_ms":3600000)");
   set_keys("a");

@@ -205,6 +205,48 @@ TEST_F(LogZones, AKeyspaceGainsAndLosesThemOnline) {
   EXPECT_EQ(say(2, "GET k"), "1");
 }
 
+TEST_F(LogZones, AFullReplicaVotesWhileTheirZoneHasNoNode) {
+  begin("ababc", 2);
+  const auto relabel = [this](const std::string& zone) {
+    order("node/change",
+          R"({"name":")" + machines_[4]->name + R"(","labels":{"zone":")" + zone + "\"}}");
+    zones_[4] = zone.front();
+  };
+  use_keyspace(R"("shards":1,"replicas":4,"log_replicas":{"w":1})");
+  ASSERT_TRUE(settles_as("aabbc"));
+  relabel("w");
+  ASSERT_TRUE(settles_as("Waabb"));
+  relabel("c");
+  ASSERT_TRUE(settles_as("aabbc"));
+}
+
+TEST_F(LogZones, TheLastNodeOfTheirZoneCanBeDrained) {
+  begin("abwa", 2);
+  use_keyspace(R"("shards":1,"zone_replicas":{"a":1,"b":1},"log_replicas":{"w":1})");
+  ASSERT_TRUE(settles_as("Wab"));
+  order("node/change", R"({"draining":true,"name":"n3"})");
+  ASSERT_TRUE(settles_as("aab"));
+  order("node/change", R"({"draining":false,"name":"n3"})");
+  ASSERT_TRUE(settles_as("Wab"));
+}
+
+TEST_F(LogZones, TheSubstituteLeavesOnlyAfterTheLogOnlyReplicaVotes) {
+  begin("abcd", 2);
+  use_keyspace(R"("shards":1,"replicas":2,"log_replicas":{"w":1})");
+  ASSERT_TRUE(run_until([this] { return layout_of(shard()).size() == 3; }));
+  std::size_t spare = 0;
+  while (layout_of(shard()).contains(zones_[spare])) {
+    ++spare;
+  }
+  order("node/change", R"({"labels":{"zone":"w"},"name":")" + machines_[spare]->name + "\"}");
+  zones_[spare] = 'w';
+  ASSERT_TRUE(run_until([this] {
+    const std::string layout = layout_of(shard());
+    EXPECT_NE(layout.size(), 2U) << layout;
+    return layout.size() == 3 && layout.starts_with('W');
+  }));
+}
+
 TEST_F(LogZones, ImpossibleSettingsAreRefusedByName) {
   begin("abw", 2);
   const auto create = [this](const std::string& fields) {

@@ -2,6 +2,7 @@
 #include "base/plant_bug.h"
 #include "cluster/standby/source/confirmation.h"
 #include "node/tests/standby/following_test.h"
+#include "platform/sim_ports/sim_object_store.h"
 
 #include <sstream>
 
@@ -222,6 +223,33 @@ TEST_F(FollowDataTest, FollowsWritesToShardsThatWereClosedAheadAndToANewKeyspace
     write(0, {"INCR n"});
   }
   expect_equal({0, kOrders, 18, 19});
+}
+
+TEST_F(FollowDataTest, AClusterThatAttachesTheStoreOfALostStandbyAcceptsWrites) {
+  const auto store = std::make_shared<sim_ports::SimObjectStore>();
+  for (const char* const cluster : {"a", "b", "c"}) {
+    start_cluster(cluster, 1, [this, store](const std::string& name, Options& options) {
+      options.tables.flush_after = Duration::seconds(1);
+      machine(name).open_store = [store](const std::string&) { return store; };
+    });
+  }
+  order("a", "store/add", {{"name", "cold"}, {"url", "s3://bucket"}});
+  create_keyspace("a1",
+                  R"("name":"orders","database":17,"shards":1,"storage":"shared","store":"cold")");
+  const auto folder_of = [&](const std::string& node) {
+    return router_of(node).map().directory().stores.by_name.at("cold").folder;
+  };
+  order("b", "store/add", {{"name", "cold"}, {"url", "s3://bucket"}});
+  follow();
+  write(kOrders, {"SET n 41"});
+  catch_up();
+  run_for(Duration::seconds(5));
+  const std::string folder = folder_of("b1");
+  crash("a1");
+  crash("b1");
+  order("c", "store/attach", {{"url", "s3://bucket"}, {"folder", folder}, {"attach", true}});
+  ASSERT_TRUE(run_until([this] { return say("c1", "GET n", kOrders) == "41"; }));
+  EXPECT_EQ(say("c1", "INCR n", kOrders), "42");
 }
 
 TEST_F(FollowDataTest, AnIdlePairHasConfirmedEverythingAndWritesNothing) {

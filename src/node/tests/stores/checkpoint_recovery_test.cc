@@ -343,6 +343,24 @@ TEST_F(CheckpointRecovery, AKeyspaceWithLogOnlyReplicasGetsThemAgain) {
   expect_all(kShared, 1, 3);
 }
 
+TEST_F(CheckpointRecovery, LogOnlyReplicasReturnWhenTheNewClusterHasTheirZone) {
+  const auto label_third_node = [this] {
+    order("node/change", R"({"name":"n3","labels":{"zone":"w"}})");
+    ASSERT_TRUE(
+        run_until([this] { return shards().at(0).log_only_nodes == std::vector{model::NodeId(3)}; },
+                  Duration::seconds(90)));
+  };
+  boot_cluster(3);
+  create_shared(0, R"(,"replicas":2,"log_replicas":{"w":1})");
+  label_third_node();
+  replace_cluster(3);
+  attach();
+  expect_all(kShared, 1, 2);
+  EXPECT_TRUE(run_until([this] { return shards().at(0).replica_nodes.size() == 3; }));
+  label_third_node();
+  expect_all(kShared, 1, 3);
+}
+
 TEST_F(CheckpointRecovery, ADefaultDatabaseGetsAFreeNumber) {
   boot_cluster(1);
   order("store/add", R"({"name":"cold","url":"s3://old"})");

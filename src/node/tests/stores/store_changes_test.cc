@@ -205,6 +205,23 @@ TEST_F(StoresWorld, AddRefusesAUrlAtWhichOneNodeFindsAnotherStore) {
   EXPECT_THAT(ask(0, "GET", "stores"), Not(HasSubstr("cold")));
 }
 
+TEST_F(StoresWorld, AnEncryptedStoreNeedsClusterVersionSix) {
+  Options old;
+  old.version_known = model::ClusterVersion(5);
+  boot(0, std::move(old));
+  ASSERT_TRUE(run_until([this] {
+    return machines_[0]->ready && replica(0)->cluster_version() == model::ClusterVersion(5);
+  }));
+  wait(1);
+  order("store/add", R"({"name":"cold","url":"s3://old"})");
+  for (const char* const path : {"store/add", "store/alter"}) {
+    EXPECT_THAT(post(0, path, R"({"name":"cold","url":"encrypted+s3://new"})"),
+                HasSubstr("cluster version 6"))
+        << path;
+  }
+  EXPECT_TRUE(new_->objects().empty());
+}
+
 TEST_F(StoresWorld, NoTableIsCollectedWhileAReplicaIsUnreachable) {
   boot_cluster(3);
   create_shared(0);

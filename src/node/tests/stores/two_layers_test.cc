@@ -109,6 +109,18 @@ TEST_F(TwoLayers, TheShardWaitsForTheStoreAndTheLogsKeepWhatItLacks) {
   expect_all(kShared, 1, 4);
 }
 
+TEST_F(TwoLayers, TablesAreCollectedWhileALogOnlyReplicaIsUnreachable) {
+  begin_led_by_node_two();
+  const std::string first = tables_in(*old_).begin()->first;
+  machines_[1]->crash();
+  for (int round = 2; round < 20 && old_->objects().contains(first); ++round) {
+    expect_all(kShared, 1, round);
+    wait(6);
+  }
+  EXPECT_FALSE(old_->objects().contains(first));
+  EXPECT_THAT(records().front().log_only_nodes, ::testing::Contains(model::NodeId(2)));
+}
+
 TEST_F(TwoLayers, AFullReplicaWithAFullDiskHandsOver) {
   begin_led_by_node_two();
   expect_all(kShared, 1, 2);

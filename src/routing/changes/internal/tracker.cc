@@ -81,21 +81,22 @@ void Tracker::follow_keyspaces() {
 
 void Tracker::find_earlier_logs() {
   if (!earlier_logs_.has_value() && earlier_survey_.empty()) {
-    earlier_survey_.spawn(survey_predecessors());
+    earlier_survey_.spawn(survey_predecessors(&earlier_requests_.emplace(executor_, shards_)));
   }
 }
 
 void Tracker::forget_earlier_logs() {
   earlier_survey_.cancel();
+  earlier_requests_.reset();
   earlier_logs_.reset();
 }
 
-port::Task<> Tracker::survey_predecessors() {
+port::Task<> Tracker::survey_predecessors(Requests* requests) {
   const std::vector<Keyspace> keyspaces = keyspaces_;
   std::map<model::KeyspaceId, std::vector<EarlierLog>> found;
   for (const Keyspace& keyspace : keyspaces) {
     // A failure leaves the cursors before the migration expired.
-    found[keyspace.id] = (co_await survey_earlier_logs(&shards_, keyspace.predecessors))
+    found[keyspace.id] = (co_await survey_earlier_logs(requests, keyspace.predecessors))
                              .value_or(std::vector<EarlierLog>());
   }
   earlier_logs_ = std::move(found);
@@ -449,6 +450,11 @@ void Tracker::notify() {
 }
 
 std::optional<Holdup> Tracker::holdup() const {
+  std::optional<Holdup> found = frontier_holdup();
+  return found.has_value() || !earlier_requests_.has_value() ? found : earlier_requests_->holdup();
+}
+
+std::optional<Holdup> Tracker::frontier_holdup() const {
   if (std::optional<Holdup> unanswered = requests_.holdup()) {
     return unanswered;
   }
@@ -479,7 +485,7 @@ StreamStatus Tracker::status() const {
           .readers = static_cast<std::size_t>(readers),
           .frontier = view_.has_value() ? view_->frontier : 0,
           .lag = executor_.now() - caught_up_at_.value_or(created_at_),
-          .holdup = holdup()};
+          .holdup = frontier_holdup()};
 }
 
 }  // namespace ostraka::changes

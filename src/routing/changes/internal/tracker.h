@@ -124,7 +124,8 @@ class Tracker : public std::enable_shared_from_this<Tracker> {
   void end_round();
   void publish();
   void add_earlier_logs(View& view) const;
-  port::Task<> survey_predecessors();
+  port::Task<> survey_predecessors(Requests* requests);
+  [[nodiscard]] std::optional<Holdup> frontier_holdup() const;
   [[nodiscard]] bool advance_barriers();
   [[nodiscard]] codec::Timestamp demand(bool includes_pending,
                                         std::optional<codec::Timestamp> if_ahead = {}) const;
@@ -165,6 +166,7 @@ class Tracker : public std::enable_shared_from_this<Tracker> {
   const base::Instant created_at_;
   std::optional<base::Instant> caught_up_at_;
   std::optional<LagProbe> lag_probe_;
+  std::optional<Requests> earlier_requests_;  // of that survey
   port::TaskGroup earlier_survey_{executor_};
 };
 
