@@ -110,7 +110,7 @@ class NemesisCluster(Cluster):
             # Each node has its own key, whose rotation would have to include these backups.
             if not self.encryption.flags(node.folder):
                 node.flags += ["--backup-dir", f"{self.folder}/scheduled-{node.name}", *SCHEDULE]
-            node.flags += STORE_FLAGS if self.store else ()
+            node.flags += [*STORE_FLAGS, *self.store.key_flags] if self.store else []
             if self.has_slow_disks:
                 SlowDisk(node).set_delay(SLOW_READ)
             reactors = REACTORS or random.Random(f"{self.seed} {node.name}").choice(REACTOR_CHOICES)

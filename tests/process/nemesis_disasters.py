@@ -143,7 +143,9 @@ class Disasters:
         assert set(held) - {HOME}, f"no node holds a whole keyspace: {shards}"
         self.destroy([node for node in self.cluster.members() if node is not survivor])
         self.cluster.kill(survivor)
+        store_key = self.cluster.store.key_flags if self.cluster.store else []
         code, output = self.cluster.tool("recover", "--data-dir", survivor.folder, "--yes",
+                                         *store_key,
                                          *self.cluster.encryption.flags(survivor.folder))
         if code != 0:
             raise Violation(f"ostraka recover: {output}")

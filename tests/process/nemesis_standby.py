@@ -23,6 +23,7 @@ class Standby:
         self.node = Node(cluster.program, cluster.folder, "standby", free_ports(3))
         self.node.host = host = cluster.network.CLIENT_HOST  # the cluster calls its standby too
         self.node.flags = ["--peer", f"{host}:{self.node.peer}", "--cache-mb", "16", "--insecure"]
+        self.node.flags += cluster.store.key_flags if cluster.store else []
         self.etcd = free_ports(1)[0]
         if cluster.serves_etcd:
             self.node.flags += ["--etcd", f"{host}:{self.etcd}"]

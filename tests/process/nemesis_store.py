@@ -2,6 +2,7 @@
 
 import ctypes
 import pathlib
+import subprocess
 
 NAME = "cold"
 AT_FDCWD, RENAME_EXCHANGE = -100, 2
@@ -22,8 +23,19 @@ class Store:
         self.objects.mkdir()
         self.other.touch()
         self.url = f"file://{self.objects}"
-        self.add_command = ("store", "add", NAME, self.url, "--allow-plaintext",
-                            "--keep-unused", "0s")
+        self.key_flags = []  # for the nodes, and for `ostraka recover`
+
+    @property
+    def add_command(self):
+        return ("store", "add", NAME, self.url, "--allow-plaintext", "--keep-unused", "0s")
+
+    def encrypt(self, program):
+        key_file = str(self.objects.with_suffix(".key"))
+        self.url = f"encrypted+{self.url}"
+        for words in (("generate",), ("init", self.url)):
+            subprocess.run([program, "key", *words, "--encryption-key-file", key_file], check=True,
+                           stdout=subprocess.DEVNULL)
+        self.key_flags = ["--store-key-file", key_file]
 
     def set_reachable(self, is_reachable):
         """Below a file, each request fails with an I/O error and not as a missing object. The

@@ -325,6 +325,8 @@ def passes(network, options, seed):
     try:
         with NemesisCluster(network, not options.no_etcd, seed, has_slow_disks) as cluster:
             cluster.store = None if options.no_store else Store(cluster.folder)
+            if cluster.store and seed % 3 != 2:
+                cluster.store.encrypt(cluster.program)
             if not options.no_log_replicas:
                 cluster.keyspaces += (TWO_SITES, TWO_LAYERS) if cluster.store else (TWO_SITES,)
             run = Run(cluster, options, seed)
