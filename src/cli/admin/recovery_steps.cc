@@ -32,6 +32,12 @@ std::string time_text(const nlohmann::ordered_json& row, const char* key) {
   return length == 0 ? "never" : std::string(text.data(), length);
 }
 
+std::string loss_text(const nlohmann::ordered_json& row) {
+  return row.value("lost_after_ms", std::int64_t{0}) == 0
+             ? "any key may be lost, because the checkpoint was taken during a copy into new shards"
+             : "writes after " + time_text(row, "lost_after_ms") + " may be lost";
+}
+
 bool is_confirmed_by_operator(const std::string& effect) {
   fmt::print("{}. Type 'yes' to continue: ", effect);
   std::fflush(stdout);

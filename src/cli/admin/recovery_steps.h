@@ -12,6 +12,8 @@ namespace ostraka::cli {
 // The field as a time in UTC, or "never".
 [[nodiscard]] std::string time_text(const nlohmann::ordered_json& row,
                                     const char* key = "written_ms");
+// Which writes a recovery from the store may lose, by the row's `lost_after_ms`.
+[[nodiscard]] std::string loss_text(const nlohmann::ordered_json& row);
 // Asks the operator, and prints an error unless the answer is "yes".
 [[nodiscard]] bool is_confirmed_by_operator(const std::string& effect);
 // Repeats the call while the cluster answers `busy`, as it does while it waits for a slow store.

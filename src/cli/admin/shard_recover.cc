@@ -33,8 +33,7 @@ bool print_lost(const Json& shard) {
   fmt::print("shard {} ({} {}): unavailable without {}\n", cell(shard, "id"),
              cell(shard, "keyspace"), cell(shard, "range"), missing_text(shard));
   if (shard.contains("lost_after_ms")) {
-    fmt::print("  recover from the store: writes after {} may be lost\n",
-               time_text(shard, "lost_after_ms"));
+    fmt::print("  recover from the store: {}\n", loss_text(shard));
     return true;
   }
   if (needs_store(shard)) {
@@ -243,10 +242,10 @@ int ShardRecover::report(const Json& begun) const {
     return kExitOk;
   }
   for (const Json& each : begun) {
-    fmt::print("shard {} was recovered from {} as shard {}\n", cell(each, "id"),
-               each.contains("node") ? cell(each, "node")
-                                     : "its checkpoint of " + time_text(each, "lost_after_ms"),
-               cell(each, "successor"));
+    fmt::print(
+        "shard {} was recovered from {} as shard {}\n", cell(each, "id"),
+        each.contains("node") ? cell(each, "node") : "its checkpoint (" + loss_text(each) + ")",
+        cell(each, "successor"));
   }
   return kExitOk;
 }

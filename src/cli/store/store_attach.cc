@@ -12,10 +12,9 @@ using Json = nlohmann::ordered_json;
 
 void print_attached(const Json& answer) {
   for (const Json& keyspace : answer.value("keyspaces", Json::array())) {
-    fmt::print("keyspace {} (database {}, {} shard(s)): writes after {} may be lost\n",
-               cell(keyspace, "name"), cell(keyspace, "database"),
-               keyspace.value("shards", Json::array()).size(),
-               time_text(keyspace, "lost_after_ms"));
+    fmt::print("keyspace {} (database {}, {} shard(s)): {}\n", cell(keyspace, "name"),
+               cell(keyspace, "database"), keyspace.value("shards", Json::array()).size(),
+               loss_text(keyspace));
   }
   for (const Json& skipped : answer.value("skipped", Json::array())) {
     fmt::print("skipped {}\n", cell(Json{{"text", skipped}}, "text"));

@@ -51,6 +51,12 @@ struct Checkpoint {
   std::set<tables::TableId> tables = {};
   kv::CheckpointRows rows = {};
 };
+// Whether a migration still copies keys into the keyspace, so that a checkpoint may lack old ones.
+[[nodiscard]] inline bool is_being_filled(const model::KeyspaceRecord& keyspace) {
+  return keyspace.phase == model::MigrationPhase::filling ||
+         keyspace.phase == model::MigrationPhase::taking_over;
+}
+
 [[nodiscard]] std::string encode(const Checkpoint& checkpoint);
 // Errors: object_damaged, format_unknown.
 [[nodiscard]] base::Result<Checkpoint> decode_checkpoint(base::ByteView encoded);

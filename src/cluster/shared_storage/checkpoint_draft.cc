@@ -47,7 +47,8 @@ SharedDraft begin_draft(const SharedStorageParts& parts, const SharedReplica& sh
   return std::make_shared<CheckpointDraft>(
       Checkpoint{.shard = shared.shard,
                  .bounds = *shared.replica.state_machine().bounds(),
-                 .taken = parts.executor.wall_now()},
+                 .taken = parts.executor.wall_now(),
+                 .keyspace = shared.keyspace},
       parts.executor.now());
 }
 

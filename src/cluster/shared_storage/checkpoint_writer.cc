@@ -67,7 +67,9 @@ bool CheckpointWriter::is_urgent(const SharedReplica& shared) const {
   const bool has_one = stored.has_value() && stored->epoch == state.bounds()->epoch &&
                        stored->term == state.applied_term() &&
                        stored->location == checkpoint_location_of(shared.store, shared.keyspace.id);
-  if (stored.has_value() && stored->keyspace.database != shared.keyspace.database) {
+  if (stored.has_value() &&
+      (stored->keyspace.database != shared.keyspace.database ||
+       is_being_filled(stored->keyspace) != is_being_filled(shared.keyspace))) {
     return true;  // a migration has switched, and the store must show which keyspace serves
   }
   return !has_one &&
@@ -139,7 +141,10 @@ port::Task<base::Status> CheckpointWriter::write(model::ShardId shard, SharedDra
   if (draft == nullptr || !shared.has_value() || !monitor_.has_read_marker(shared->store)) {
     co_return {};
   }
-  draft->checkpoint.keyspace = shared->keyspace;
+  // A state from before the end of a copy must not pass for that of a serving keyspace.
+  if (!is_being_filled(draft->checkpoint.keyspace)) {
+    draft->checkpoint.keyspace = shared->keyspace;
+  }
   draft->checkpoint.store = codec::state_of(shared->store);
   const tables::Location location = checkpoint_location_of(shared->store, shared->keyspace.id);
   const auto put = [location, draft, random = parts_.prng.next()](tables::TableCache& cache) {

@@ -1,6 +1,7 @@
 #include "cluster/shared_storage/recovery/recovery_plan.h"
 
 #include "cluster/directory/key_text.h"
+#include "codec/txn/mvcc.h"
 #include "model/cache_lookup.h"
 #include "model/shard_id_ranges.h"
 
@@ -8,7 +9,7 @@
 
 #include <algorithm>
 #include <functional>
-#include <map>
+#include <tuple>
 #include <utility>
 
 namespace ostraka::cluster {
@@ -28,6 +29,18 @@ base::Error gap_error(const model::KeyspaceRecord& keyspace, const KeyspaceCheck
                                                   keyspace.name, range_text(gap))};
 }
 
+// The checkpoint has the database's writes from before this time; 0 if no such time is known.
+base::WallTime complete_until(const Checkpoint& checkpoint) {
+  const codec::Timestamp closed_at = checkpoint.keyspace.succession.closed_at;
+  if (is_being_filled(checkpoint.keyspace)) {
+    return {};
+  }
+  return closed_at == 0
+             ? checkpoint.taken
+             : std::min(checkpoint.taken,
+                        base::WallTime::from_milliseconds(closed_at / codec::kTimestampsPerMs));
+}
+
 // Null if there is none.
 const Checkpoint* last_taken(const KeyspaceCheckpoints& stored) {
   const auto last = std::ranges::min_element(stored.found, [](const auto& a, const auto& b) {
@@ -36,16 +49,54 @@ const Checkpoint* last_taken(const KeyspaceCheckpoints& stored) {
   return last == stored.found.end() ? nullptr : &last->content;
 }
 
-// Null if the keyspace is to be attached. A dropped keyspace has checkpoints until the collector
-// has run, and a later keyspace may have taken its name or number.
-const char* reason_to_skip(const model::KeyspaceRecord& record, const AttachPlan& later,
-                           const AttachOptions& options) {
+// A keyspace as its last checkpoint describes it.
+struct StoredKeyspace {
+  model::KeyspaceRecord record;
+  base::WallTime taken;
+  bool is_complete = false;  // every key has a checkpoint from a time when it had all its data
+
+  // It served its database until a migration's cutover, and still has its keys.
+  [[nodiscard]] bool is_former() const {
+    return record.phase == model::MigrationPhase::retired ||
+           record.phase == model::MigrationPhase::replaced;
+  }
+};
+
+StoredKeyspace describe_stored(const KeyspaceCheckpoints& stored, const Checkpoint& last) {
+  const auto has_data = [](const CoverPiece& piece) {
+    return piece.source != nullptr && !is_being_filled(piece.source->content.keyspace) &&
+           piece.source->content.keyspace.phase != model::MigrationPhase::vacated;
+  };
+  return {.record = last.keyspace,
+          .taken = last.taken,
+          .is_complete = std::ranges::all_of(
+              select_cover(stored.found, {}, MissingTables::accepted), has_data)};
+}
+
+// A former keyspace gets the name and the number of its database.
+model::KeyspaceRecord with_database_name(model::KeyspaceRecord record) {
+  record.name.resize(std::min(record.name.size(), record.name.rfind('~')));
+  record.database = database_of(record);
+  return record;
+}
+
+// Null if the keyspace is to be attached. The shards of a migration's source and target record the
+// cutover one by one, so the source stands in until the target is complete. A dropped keyspace has
+// checkpoints until the collector has run, and a later keyspace may have taken its name or number.
+const char* reason_to_skip(const StoredKeyspace& stored, const std::vector<StoredKeyspace>& all,
+                           const AttachPlan& later, const AttachOptions& options) {
+  const model::KeyspaceRecord record = with_database_name(stored.record);
   if (options.skipped_keyspaces.contains(record.name)) {
     return "as requested";
   }
-  if (is_hidden(record) || record.phase == model::MigrationPhase::filling ||
-      record.phase == model::MigrationPhase::taking_over) {
+  if (is_being_filled(record) ||
+      (is_hidden(stored.record) && !(stored.is_former() && stored.is_complete))) {
     return "it was part of a migration, and did not serve clients";
+  }
+  if (!stored.is_complete && std::ranges::any_of(all, [&record](const StoredKeyspace& other) {
+        return other.is_complete && origin_of(other.record) == origin_of(record);
+      })) {
+    return "its new shards are incomplete in the store, so its former shards are used";
   }
   const bool is_replaced = std::ranges::any_of(later.keyspaces, [&record](const auto& other) {
     return other.record.name == record.name || other.record.database == record.database;
@@ -112,10 +163,10 @@ void reserve_ids(model::Directory& directory, const KeyspaceCheckpoints& stored)
 
 // Fills in the records as the old cluster had them.
 base::Result<AttachPlan> choose_keyspaces(const StoreSurvey& survey, const AttachOptions& options) {
-  std::multimap<base::WallTime, const model::KeyspaceRecord*, std::greater<>> by_time;
+  std::vector<StoredKeyspace> all;
   for (const auto& [id, stored] : survey.keyspaces) {
     if (const Checkpoint* const last = last_taken(stored)) {
-      by_time.emplace(last->taken, &last->keyspace);
+      all.push_back(describe_stored(stored, *last));
     } else if (!stored.own.empty() &&
                !options.skipped_keyspaces.contains(std::to_string(id.value()))) {
       return base::fail(
@@ -125,12 +176,16 @@ base::Result<AttachPlan> choose_keyspaces(const StoreSurvey& survey, const Attac
                       id.value()));
     }
   }
+  std::ranges::sort(all, std::ranges::greater(), [](const StoredKeyspace& each) {
+    return std::tuple(!each.is_former(), each.record.succession.closed_at, each.taken,
+                      each.record.id);
+  });
   AttachPlan plan;
-  for (const auto& [taken, record] : by_time) {
-    if (const char* const reason = reason_to_skip(*record, plan, options)) {
-      plan.skipped.push_back(fmt::format("{}: {}", record->name, reason));
+  for (const StoredKeyspace& stored : all) {
+    if (const char* const reason = reason_to_skip(stored, all, plan, options)) {
+      plan.skipped.push_back(fmt::format("{}: {}", stored.record.name, reason));
     } else {
-      plan.keyspaces.push_back({.record = *record});
+      plan.keyspaces.push_back({.record = with_database_name(stored.record)});
     }
   }
   if (plan.keyspaces.empty()) {
@@ -164,7 +219,7 @@ base::Result<RecoveredRange> recover_range(model::Directory& directory,
         model::with_shared_storage(model::with_engine(directory.next_shard, keyspace.engine));
     directory.next_shard = model::ShardId(directory.next_shard.value() + 1);
     shard.checkpoint = piece.source->location.folder + name_of(piece.source->name);
-    const base::WallTime taken = piece.source->content.taken;
+    const base::WallTime taken = complete_until(piece.source->content);
     range.lost_after = range.shards.empty() ? taken : std::min(range.lost_after, taken);
     range.shards.push_back(std::move(shard));
   }

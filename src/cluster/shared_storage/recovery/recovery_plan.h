@@ -16,7 +16,7 @@ namespace ostraka::cluster {
 
 struct RecoveredRange {
   std::vector<model::ShardRecord> shards = {};  // without members
-  base::WallTime lost_after = {};               // of the oldest checkpoint
+  base::WallTime lost_after = {};  // of the oldest checkpoint; 0: any key may be missing
 };
 // One shard for each piece of the cover of `lost`, with IDs from `directory`. Errors: not_found.
 [[nodiscard]] base::Result<RecoveredRange> recover_range(model::Directory& directory,

@@ -1,4 +1,5 @@
 // Tests `shard recover --from-store` and `store attach`.
+#include "cluster/shared_storage/checkpoint.h"
 #include "cluster/shared_storage/parts.h"
 #include "node/tests/fixtures/conversions_test.h"
 #include "node/tests/stores/stores_world_test.h"
@@ -70,6 +71,22 @@ class CheckpointRecovery : public StoresWorld {
     order("node/change", R"({"name":"n1","draining":true})");
     order("node/change", R"({"name":"n2","draining":true})");
     ASSERT_TRUE(run_until([this] { return pieces(0).empty() && pieces(1).empty(); }));
+  }
+  // The store's objects after each new checkpoint of a conversion into three shards.
+  std::vector<Objects> store_during_conversion() {
+    std::vector<Objects> moments;
+    bool has_changed = false;
+    old_->faults().before_request = [&](const std::string& key) {
+      const bool adds_one =
+          key.contains("/checkpoints/") && !key.ends_with('/') && !old_->objects().contains(key);
+      if (std::exchange(has_changed, adds_one)) {
+        moments.push_back(old_->objects());
+      }
+    };
+    order("keyspace/alter", change_of("shared", R"("split_at":["key3","key6"])"));
+    wait(10);
+    old_->faults().before_request = {};
+    return moments;
   }
   bool has_locks() {
     return std::ranges::any_of(pieces(0), [this](model::ShardId shard) {
@@ -174,6 +191,37 @@ TEST_F(CheckpointRecovery, TheSourceOfAMigrationIsRecoveredOnceThatIsCancelled) 
   expect_all(kShared, 1, 2);
   EXPECT_TRUE(run_until(
       [this] { return !post(0, "keyspace/show", R"({"name":"shared"})").contains(R"("move")"); }));
+}
+
+TEST_F(CheckpointRecovery, AtEveryMomentOfAConversionTheStoreHasAllKeys) {
+  flush_after_ = Duration::milliseconds(1);
+  boot_cluster(1);
+  create_shared(0, R"(,"replicas":1)");
+  const std::vector<Objects> moments = store_during_conversion();
+  ASSERT_GT(moments.size(), 4U);
+  for (std::size_t i = 0; i < moments.size(); ++i) {
+    SCOPED_TRACE(i);
+    replace_cluster();
+    old_->objects() = moments[i];
+    ASSERT_THAT(try_attach(), HasSubstr(R"("name":"shared","database":20)"));
+    expect_all(kShared, 1, 2);
+  }
+}
+
+TEST_F(CheckpointRecovery, ACheckpointOfAnUnfinishedCopyPromisesNoTime) {
+  boot_cluster(1);
+  create_shared(0, R"(,"replicas":1,"split_at":["key5"])");
+  replace_cluster();
+  for (auto& [key, stored] : old_->objects()) {
+    base::Result<cluster::Checkpoint> checkpoint = cluster::decode_checkpoint(stored);
+    if (checkpoint.has_value() && checkpoint->bounds.lower.empty()) {
+      checkpoint->keyspace.phase = model::MigrationPhase::filling;
+      checkpoint->taken = base::WallTime::from_milliseconds(1);
+      stored = encode(*checkpoint);
+    }
+  }
+  EXPECT_THAT(try_attach(), HasSubstr(R"("lost_after_ms":0)"));
+  expect_all(kShared, 1, 2);
 }
 
 TEST_F(CheckpointRecovery, ANewClusterCopiesTheTablesAndThenNeedsOnlyItsOwnFolder) {
