@@ -81,7 +81,8 @@ base::Status Applier::flush_if_full() {
   if (!state_.buffer.is_write_due()) {
     return {};
   }
-  if (limit == 0) {
+  // A log-only replica of a shard with shared storage has an engine that writes only synchronously.
+  if (limit == 0 || state_.shared != nullptr) {
     return state_.write();
   }
   if (state_.buffer.is_writing() && state_.buffer.waiting_bytes() <= 2 * limit) {
