@@ -35,6 +35,8 @@ bool needs_split(const ShardInfo& shard, const model::KeyspaceRecord& keyspace) 
          (shard.is_hot || (keyspace.split_bytes != 0 && shard.bytes > keyspace.split_bytes));
 }
 
+bool is_log_only_learner(const ReplicaInfo& replica) { return replica.log_only && !replica.voter; }
+
 // Requires that all voters of the shard are present.
 bool goes_back_to_its_leader(const ShardInfo& shard) {
   if (shard.pinned_leader.is_none() || shard.pinned_leader == shard.leader) {
@@ -92,6 +94,15 @@ class Planner {
     Policy* policy = cluster_.policy_of(shard.keyspace);
     // Only its leader can change a shard, and only one change at a time.
     if (policy == nullptr || shard.changing || !is_led(shard)) {
+      return;
+    }
+    // Its zone was reset before it could vote. It has no data, so the leader would never promote
+    // it.
+    if (const auto left = std::ranges::find_if(shard.replicas, is_log_only_learner);
+        left != shard.replicas.end()) {
+      Step step = step_for(shard, StepKind::remove_learner, "its zone needs no log-only replica");
+      step.node = left->node;
+      change(shard, std::move(step));
       return;
     }
     if (shard.ordered.has_value() && obey(i, *policy)) {
