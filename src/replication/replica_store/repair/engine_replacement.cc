@@ -85,6 +85,10 @@ struct EngineReplacement::Export {
 bool can_replay_from(const replica::Replica& replica, const protocol::SnapshotMeta& meta) {
   const protocol::ProtocolStatus now = replica.protocol().status();
   const model::Term here = replica.protocol().term_at(meta.index);
+  // The protocol learns the new state's index as applied, and only durable entries may be applied.
+  if (replica.is_log_only() && meta.index > now.durable_index) {
+    return false;
+  }
   return meta.index <= now.commit && meta.index.next() >= now.first_index &&
          (here.is_none() || here == meta.term);
 }
