@@ -1,6 +1,7 @@
 #include "routing/changes/internal/tracker.h"
 
 #include "model/shard.h"
+#include "port/task/wait.h"
 
 #include <algorithm>
 #include <iterator>
@@ -21,6 +22,7 @@ constexpr base::Duration kIntervalPerShard = base::Duration::microseconds(500);
 // A quiesced shard wakes above 64 reads a second. This interval lets three nodes poll it.
 constexpr base::Duration kQuietInterval = base::Duration::milliseconds(50);
 constexpr base::Duration kQuietAfter = base::Duration::seconds(1);
+constexpr base::Duration kFailedSurveyPause = base::Duration::milliseconds(500);
 
 // A shard without recent changes is closed ahead of time. All such shards together then need 500
 // entries a second, and the first write to one of them is delayed by the lead.
@@ -95,9 +97,13 @@ port::Task<> Tracker::survey_predecessors(Requests* requests) {
   const std::vector<Keyspace> keyspaces = keyspaces_;
   std::map<model::KeyspaceId, std::vector<EarlierLog>> found;
   for (const Keyspace& keyspace : keyspaces) {
-    // A failure leaves the cursors before the migration expired.
-    found[keyspace.id] = (co_await survey_earlier_logs(requests, keyspace.predecessors))
-                             .value_or(std::vector<EarlierLog>());
+    // A disk error of one node must not expire the cursors from before the migration.
+    auto logs = co_await survey_earlier_logs(requests, keyspace.predecessors);
+    while (!logs.has_value() && logs.error().code != base::ErrorCode::not_found) {
+      co_await port::delay(kFailedSurveyPause);
+      logs = co_await survey_earlier_logs(requests, keyspace.predecessors);
+    }
+    found[keyspace.id] = logs.value_or(std::vector<EarlierLog>());
   }
   earlier_logs_ = std::move(found);
   wake();
