@@ -278,8 +278,13 @@ std::optional<ShardStep> promotion_for(store::Store& store, const ShardStep& ste
 
 base::Status check_bounds_may_change(model::ShardId shard, const replica::Replica& leader) {
   const model::Configuration& now = leader.protocol().configuration();
-  if (leader.is_log_only() ||
-      (model::has_shared_storage(shard) && 2 * voters_with_data(now, leader) < now.voters.size())) {
+  // A minority of log-only voters never gets the data. Waiting for a lost full replica instead
+  // would never end, because a shard is not repaired while its split is pending.
+  const auto log_only =
+      static_cast<std::size_t>(std::ranges::count_if(now.voters, &model::Member::is_log_only));
+  const std::size_t ready =
+      voters_with_data(now, leader) + (now.has_log_only_majority() ? 0 : log_only);
+  if (leader.is_log_only() || (model::has_shared_storage(shard) && 2 * ready < now.voters.size())) {
     return base::fail(base::ErrorCode::busy, "too few replicas have the shard's data");
   }
   return {};
