@@ -226,11 +226,11 @@ TEST_F(FollowDataTest, FollowsWritesToShardsThatWereClosedAheadAndToANewKeyspace
 }
 
 TEST_F(FollowDataTest, AClusterThatAttachesTheStoreOfALostStandbyAcceptsWrites) {
-  const auto store = std::make_shared<sim_ports::SimObjectStore>();
+  auto store = std::make_shared<sim_ports::SimObjectStore>();
   for (const char* const cluster : {"a", "b", "c"}) {
-    start_cluster(cluster, 1, [this, store](const std::string& name, Options& options) {
+    start_cluster(cluster, 1, [this, &store](const std::string& name, Options& options) {
       options.tables.flush_after = Duration::seconds(1);
-      machine(name).open_store = [store](const std::string&) { return store; };
+      machine(name).open_store = [&store](const std::string&) { return store; };
     });
   }
   order("a", "store/add", {{"name", "cold"}, {"url", "s3://bucket"}});
