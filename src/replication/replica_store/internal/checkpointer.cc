@@ -270,8 +270,9 @@ void Checkpointer::begin_flush() {
 
 WorkMicroseconds Checkpointer::write_out(model::ShardId id, Shard& shard) {
   // If the replica has not reloaded since the engine reopened, this flush will not contain what it
-  // has applied.
-  replica::Replica* replica = is_loaded() ? context_.find(id) : nullptr;
+  // has applied. A replica that installs a snapshot reloads only when that ends.
+  replica::Replica* replica =
+      is_loaded() && !context_.is_installing(id) ? context_.find(id) : nullptr;
   if (replica == nullptr) {
     shard.flushing = shard.flushed;
     return kCheckCost;
