@@ -105,7 +105,10 @@ codec::FenceReport report_of(const ShardState& state, model::KeyspaceId keyspace
                                             ? log_time_ms - codec::kLockLeaseMs
                                             : std::numeric_limits<std::int64_t>::max();
   const auto& bounds = state.meta.extent.bounds();
-  const ChangeStreamState* const stream = state.change_log.find(keyspace);
+  // A new shard has no lineage until it learns the cluster version. open_target() would restart its
+  // log, so the switch must wait.
+  const bool is_early = fence.state == FenceState::filling && state.lineage.empty();
+  const ChangeStreamState* const stream = is_early ? nullptr : state.change_log.find(keyspace);
   return {
       .upper = bounds.has_value() ? bounds->upper : std::string(),
       .state = fence.state,
