@@ -59,12 +59,16 @@ bool has_change_stream(const model::Replication& replication) {
 base::Status read_database(Client& client, World& cluster, std::uint32_t database,
                            ClusterContents& contents, std::optional<std::int64_t> at_ms) {
   std::string failure;
+  // DUMP refuses a list above ListLimits::items_max, which some worlds lower. LRANGE reads it.
+  std::vector<std::string> long_lists;
   const auto ask = [&](const std::vector<std::string>& words, Client::OnReply then) {
-    client.send(words, [&, name = words.front(), go = std::move(then)](const Reply& reply) mutable {
+    client.send(words, [&, asked = words, go = std::move(then)](const Reply& reply) mutable {
       if (reply.outcome == Outcome::ok) {
         go(reply);
+      } else if (asked[0] == "DUMP" && reply.text.starts_with("ERR more elements")) {
+        long_lists.push_back(asked[1]);
       } else if (failure.empty()) {
-        failure = fmt::format("{} in database {} gives '{}'", name, database, reply.text);
+        failure = fmt::format("{} in database {} gives '{}'", asked[0], database, reply.text);
       }
     });
   };
@@ -96,6 +100,13 @@ base::Status read_database(Client& client, World& cluster, std::uint32_t databas
         ask({"PEXPIRETIME", keys[i]}, append);
         ask({"DUMP", keys[i]}, append);
       }
+    });
+  }
+  for (const std::string& key : long_lists) {
+    run_pipeline([&] {
+      ask({"LRANGE", key, "0", "-1"}, [&](const Reply& list) {
+        contents[{database, key}] += fmt::to_string(fmt::join(list.items, ","));
+      });
     });
   }
   if (!failure.empty() || cluster.violation()) {
