@@ -135,6 +135,16 @@ inline constexpr const char* kAnyZone = "";
   return keyspace.database & ~kHiddenDatabase;
 }
 
+// The record with the name and number under which a hidden keyspace served. Others are unchanged.
+[[nodiscard]] inline KeyspaceRecord as_served(KeyspaceRecord keyspace) {
+  if (is_hidden(keyspace)) {
+    keyspace.name = keyspace.name.substr(0, keyspace.name.rfind('~'));
+    keyspace.database = database_of(keyspace);
+    keyspace.phase = MigrationPhase::serving;
+  }
+  return keyspace;
+}
+
 // Whether the keyspace is the source or the target of a migration that has not switched yet.
 [[nodiscard]] constexpr bool is_migrating(const KeyspaceRecord& keyspace) {
   return keyspace.phase != MigrationPhase::serving && keyspace.phase < MigrationPhase::retired;

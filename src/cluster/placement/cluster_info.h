@@ -28,6 +28,9 @@ struct NodeInfo {
   double cpu = 0;              // CPU utilisation, 0 to 1
   std::uint64_t disk_used = 0;
   std::uint64_t disk_free = 0;  // both 0: unknown
+
+  // Its log-only replicas count, now or when the node returns.
+  [[nodiscard]] bool keeps_logs() const { return !declared_dead && !draining; }
   friend bool operator==(const NodeInfo&, const NodeInfo&) = default;
 };
 

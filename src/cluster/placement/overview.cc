@@ -151,7 +151,7 @@ void add_small_zones(Cluster& cluster, const model::KeyspaceRecord& keyspace,
     for (const auto& [zone, wanted] : *counts) {
       const auto nodes = static_cast<std::size_t>(
           std::ranges::count_if(cluster.places(), [&](const NodeLoad& place) {
-            return (is_log ? place.keeps_logs() : place.stays()) &&
+            return (is_log ? place.node->keeps_logs() : place.stays()) &&
                    model::zone_in(place.node->labels) == zone;
           }));
       if (nodes < wanted && zone != model::kAnyZone) {

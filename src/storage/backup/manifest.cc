@@ -156,15 +156,6 @@ std::string name_of(const model::KeyspaceRecord& keyspace) {
              : fmt::format("keyspace '{}' (database {})", keyspace.name, database_of(keyspace));
 }
 
-model::KeyspaceRecord as_served(model::KeyspaceRecord keyspace) {
-  if (is_hidden(keyspace)) {
-    keyspace.name = keyspace.name.substr(0, keyspace.name.rfind('~'));
-    keyspace.database = database_of(keyspace);
-    keyspace.phase = model::MigrationPhase::serving;
-  }
-  return keyspace;
-}
-
 std::string partial_read_warning(const Part& part) {
   return fmt::format("{} was read without {}: writes stored only on those nodes are missing",
                      name_of(part.keyspace), fmt::join(part.absent, ", "));

@@ -44,9 +44,6 @@ inline constexpr std::size_t kRowKinds =
          keyspace.phase != model::MigrationPhase::taking_over;
 }
 
-// The record with the name and number under which a hidden keyspace served. Others are unchanged.
-[[nodiscard]] model::KeyspaceRecord as_served(model::KeyspaceRecord keyspace);
-
 struct RowsFile {
   std::uint32_t number = 0;  // within its point, from 1
   codec::RowKind kind = codec::RowKind::record;

@@ -97,7 +97,7 @@ std::size_t placed_voters_of(const model::KeyspaceRecord& keyspace,
   std::size_t voters = model::voter_count_of(keyspace);
   for (const auto& [zone, wanted] : keyspace.log_replicas) {
     const auto keeps_logs = [&](const NodeInfo& node) {
-      return !node.declared_dead && !node.draining && model::zone_in(node.labels) == zone;
+      return node.keeps_logs() && model::zone_in(node.labels) == zone;
     };
     if (is_log_zone(keyspace, zone)) {
       const auto usable = static_cast<std::size_t>(std::ranges::count_if(nodes, keeps_logs));

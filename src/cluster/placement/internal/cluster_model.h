@@ -60,8 +60,6 @@ struct NodeLoad {
   [[nodiscard]] bool is_vacated() const { return node->draining || is_witness; }
   // Its replicas count, now or when the node returns.
   [[nodiscard]] bool stays() const { return !node->declared_dead && !is_vacated(); }
-  // As stays(), for log-only replicas, which a witness may hold.
-  [[nodiscard]] bool keeps_logs() const { return !node->declared_dead && !node->draining; }
   [[nodiscard]] bool accepts_replicas() const { return stays() && node->alive; }
   // Whether `more` bytes, plus the copies in progress, would make the disk too full.
   [[nodiscard]] bool is_full(std::uint64_t more) const;

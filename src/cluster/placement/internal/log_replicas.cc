@@ -96,7 +96,7 @@ ZoneMembers members_in(const std::string& zone, const ShardInfo& shard, Cluster&
     }
     if (!replica.voter) {
       members.learner = &replica;
-    } else if (cluster.at(replica.node).keeps_logs() &&
+    } else if (cluster.at(replica.node).node->keeps_logs() &&
                (!shard.ordered || shard.ordered->from != replica.node)) {
       members.staying.push_back(&replica);
     } else {
@@ -111,7 +111,7 @@ bool awaits_log_voter(const ShardInfo& shard, const Policy& policy, Cluster& clu
   return std::ranges::any_of(policy.excluded, [&](const NodeLoad* place) {
     const std::string zone = model::zone_in(place->node->labels);
     const auto replica = std::ranges::find(shard.replicas, place->node->id, &ReplicaInfo::node);
-    return is_log_zone(*policy.keyspace, zone) && place->node->alive && place->keeps_logs() &&
+    return is_log_zone(*policy.keyspace, zone) && place->node->alive && place->node->keeps_logs() &&
            (replica == shard.replicas.end() || !replica->voter) &&
            members_in(zone, shard, cluster).staying.size() < policy.keyspace->log_replicas.at(zone);
   });
@@ -207,7 +207,7 @@ std::optional<Step> LogReplicas::next_step_in(const std::string& zone, std::size
   const bool is_short = members.staying.size() < wanted;
   if (const ReplicaInfo* const learner = members.learner) {
     const NodeLoad& place = cluster.at(learner->node);
-    if (!is_short || !place.keeps_logs() || place.node->away || !learner->log_only) {
+    if (!is_short || !place.node->keeps_logs() || place.node->away || !learner->log_only) {
       return log_replica_step(StepKind::remove_learner, learner->node, "it is not needed");
     }
     return learner->caught_up ? std::optional(exchange_voter(shard, learner->node, leaves))
@@ -241,7 +241,7 @@ model::NodeId LogReplicas::take_emptiest(const std::string& zone, const Policy& 
   model::NodeId best;
   for (const NodeLoad* place : policy.excluded) {
     const NodeInfo& node = *place->node;
-    if (model::zone_in(node.labels) == zone && node.alive && place->keeps_logs() &&
+    if (model::zone_in(node.labels) == zone && node.alive && node.keeps_logs() &&
         std::ranges::count(shard.replicas, node.id, &ReplicaInfo::node) == 0 &&
         (best.is_none() || rank(node.id) < rank(best))) {
       best = node.id;

@@ -73,19 +73,12 @@ StoredKeyspace describe_stored(const KeyspaceCheckpoints& stored, const Checkpoi
               select_cover(stored.found, {}, MissingTables::accepted), has_data)};
 }
 
-// A former keyspace gets the name and the number of its database.
-model::KeyspaceRecord with_database_name(model::KeyspaceRecord record) {
-  record.name.resize(std::min(record.name.size(), record.name.rfind('~')));
-  record.database = database_of(record);
-  return record;
-}
-
 // Null if the keyspace is to be attached. The shards of a migration's source and target record the
 // cutover one by one, so the source stands in until the target is complete. A dropped keyspace has
 // checkpoints until the collector has run, and a later keyspace may have taken its name or number.
 const char* reason_to_skip(const StoredKeyspace& stored, const std::vector<StoredKeyspace>& all,
                            const AttachPlan& later, const AttachOptions& options) {
-  const model::KeyspaceRecord record = with_database_name(stored.record);
+  const model::KeyspaceRecord record = as_served(stored.record);
   if (options.skipped_keyspaces.contains(record.name)) {
     return "as requested";
   }
@@ -185,7 +178,7 @@ base::Result<AttachPlan> choose_keyspaces(const StoreSurvey& survey, const Attac
     if (const char* const reason = reason_to_skip(stored, all, plan, options)) {
       plan.skipped.push_back(fmt::format("{}: {}", stored.record.name, reason));
     } else {
-      plan.keyspaces.push_back({.record = with_database_name(stored.record)});
+      plan.keyspaces.push_back({.record = as_served(stored.record)});
     }
   }
   if (plan.keyspaces.empty()) {
