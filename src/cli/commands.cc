@@ -26,17 +26,51 @@ class ExternalCommand final : public Command {
   const LaboratoryCommand& command_;
 };
 
-constexpr std::array<CommandFactory, 35> kCommands{
-    make_server_command,     make_demo_command,       make_status_command, make_leader_command,
-    make_member_command,     make_cluster_command,    make_node_command,   make_keyspace_command,
-    make_shard_command,      make_standby_command,    make_site_command,   make_user_command,
-    make_revocation_command, make_recover_command,    make_fork_command,   make_get_command,
-    make_put_command,        make_del_command,        make_scan_command,   make_txn_command,
-    make_changes_command,    make_backup_command,     make_store_command,  make_key_command,
-    make_import_command,     make_export_command,     make_bench_command,  make_cert_command,
-    make_debug_command,      name_sim_command,        name_check_command,  name_lab_command,
-    make_version_command,    make_completion_command, make_manual_command,
-};
+constexpr const char* kStartSection = "Get started";
+constexpr const char* kDataSection = "Read and write data";
+constexpr const char* kManageSection = "Manage a cluster";
+constexpr const char* kProtectSection = "Back up and recover";
+constexpr const char* kSecureSection = "Security";
+constexpr const char* kHelpSection = "Help";
+constexpr const char* kDevelopSection = "For developers";
+
+constexpr auto kCommands = std::to_array<CommandRow>({
+    {make_server_command, kStartSection},
+    {make_demo_command, kStartSection},
+    {make_status_command, kStartSection},
+    {make_get_command, kDataSection},
+    {make_put_command, kDataSection},
+    {make_del_command, kDataSection},
+    {make_scan_command, kDataSection},
+    {make_txn_command, kDataSection},
+    {make_changes_command, kDataSection},
+    {make_import_command, kDataSection},
+    {make_export_command, kDataSection},
+    {make_keyspace_command, kManageSection},
+    {make_shard_command, kManageSection},
+    {make_node_command, kManageSection},
+    {make_leader_command, kManageSection},
+    {make_cluster_command, kManageSection},
+    {make_store_command, kManageSection},
+    {make_site_command, kManageSection},
+    {make_backup_command, kProtectSection},
+    {make_standby_command, kProtectSection},
+    {make_recover_command, kProtectSection},
+    {make_fork_command, kProtectSection},
+    {make_user_command, kSecureSection},
+    {make_cert_command, kSecureSection},
+    {make_revocation_command, kSecureSection},
+    {make_key_command, kSecureSection},
+    {make_version_command, kHelpSection},
+    {make_manual_command, kHelpSection},
+    {make_completion_command, kHelpSection},
+    {make_debug_command, kHelpSection},
+    {make_bench_command, kDevelopSection},
+    {name_lab_command, kDevelopSection},
+    {name_sim_command, kDevelopSection},
+    {name_check_command, kDevelopSection},
+    {make_member_command, ""},
+});
 
 }  // namespace
 
@@ -44,7 +78,7 @@ std::unique_ptr<Command> name_sim_command() { return std::make_unique<ExternalCo
 std::unique_ptr<Command> name_check_command() { return std::make_unique<ExternalCommand>(kCheck); }
 std::unique_ptr<Command> name_lab_command() { return std::make_unique<ExternalCommand>(kLab); }
 
-std::span<const CommandFactory> program_commands() { return kCommands; }
+std::span<const CommandRow> program_commands() { return kCommands; }
 
 std::string own_path() {
   std::array<char, PATH_MAX> path{};

@@ -39,9 +39,14 @@ class Command {
 
 using CommandFactory = std::unique_ptr<Command> (*)();
 
+struct CommandRow {
+  CommandFactory make;
+  const char* section;  // of --help; empty for an obsolete subcommand, which is not listed
+};
+
 // Every subcommand, in the order of --help. The laboratory's subcommands are placeholders that run
 // `ostraka-lab` (laboratory.h).
-[[nodiscard]] std::span<const CommandFactory> program_commands();
+[[nodiscard]] std::span<const CommandRow> program_commands();
 
 // The release and commit of this program, as "0.2.0+1a2b3c4d" (cmake/version_source.cmake).
 [[nodiscard]] std::string_view version();

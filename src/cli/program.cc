@@ -1,5 +1,7 @@
 #include "cli/program.h"
 
+#include "cli/help/sections.h"
+
 #include <CLI/CLI.hpp>
 
 #include <algorithm>
@@ -19,7 +21,7 @@ namespace {
 
 std::string choices_of(const CLI::App& app) {
   std::string names;
-  for (const CLI::App* each : app.get_subcommands([](const CLI::App*) { return true; })) {
+  for (const CLI::App* each : listed_subcommands(app)) {
     names += (names.empty() ? "" : ", ") + each->get_name();
   }
   return names;
@@ -85,12 +87,11 @@ int run(Command& command) {
 
 }  // namespace
 
-int run_program(int argc, char** argv, std::span<const CommandFactory> factories) {
+int run_program(int argc, char** argv, std::span<const CommandRow> rows) {
   // A closed pipe ('ostraka lab list | head -1') ends this process quietly, like other tools, even
   // if it inherited SIG_IGN. Sockets are written with MSG_NOSIGNAL.
   std::signal(SIGPIPE, SIG_DFL);
-  CLI::App app{
-      "A sharded, replicated, transactional key-value database that uses the Redis protocol."};
+  CLI::App app{"A distributed key-value database that serves the Redis and etcd protocols."};
   app.name("ostraka");
   app.require_subcommand(1);
   app.set_version_flag("--version", std::string(version()));
@@ -100,9 +101,9 @@ int run_program(int argc, char** argv, std::span<const CommandFactory> factories
       "cluster, 7 out of memory.\n"
       "Example: ostraka server & ostraka put greeting hello && ostraka get greeting");
   std::vector<std::pair<std::unique_ptr<Command>, CLI::App*>> commands;
-  for (const CommandFactory factory : factories) {
-    std::unique_ptr<Command> command = factory();
-    CLI::App* declared = command->declare(app);
+  for (const CommandRow& row : rows) {
+    std::unique_ptr<Command> command = row.make();
+    CLI::App* declared = command->declare(app)->group(row.section);
     commands.emplace_back(std::move(command), declared);
   }
   try {

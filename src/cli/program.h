@@ -11,6 +11,6 @@
 namespace ostraka::cli {
 
 // `commands` in the order of --help. Returns the exit code of the process.
-[[nodiscard]] int run_program(int argc, char** argv, std::span<const CommandFactory> commands);
+[[nodiscard]] int run_program(int argc, char** argv, std::span<const CommandRow> commands);
 
 }  // namespace ostraka::cli

@@ -188,7 +188,7 @@ const TESTS = {
 
     await visit(page, "Overview");
     await cluster.kill(2);
-    await sees(page, "ostraka member remove n3");
+    await sees(page, "ostraka node remove n3");
     await cluster.kill(1);
     // A login must work without a quorum too.
     await page.reload();

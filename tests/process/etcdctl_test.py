@@ -50,7 +50,7 @@ def check_maintenance(cluster):
     assert len(before) == len(after) == 1 and before != after, (before, after)
     assert ctl("defrag").count("Finished defragmenting") == 3
     assert ctl("alarm", "list") == ctl("alarm", "disarm") == ""
-    ctl.refused("ostraka member", "member", "remove", f"{ids[0]:x}")
+    ctl.refused("ostraka node", "member", "remove", f"{ids[0]:x}")
 
 
 def await_lines(command, count, what):

@@ -14,7 +14,7 @@ ENDED, REFUSED_TO_START = 5, 1
 def check_line(node):
     line = node.last_line()
     assert line.startswith("ostraka: the log lost entries that it had acknowledged"), line
-    assert f"'ostraka member remove {node.name}'" in line and "--join" in line, line
+    assert f"'ostraka node remove {node.name}'" in line and "--join" in line, line
     print(f"  {line}", flush=True)
 
 

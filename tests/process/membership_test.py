@@ -67,7 +67,7 @@ def check_wiped_voter(cluster):
     victim.start(wait=False)
     wait_until(victim.has_ended, "the wiped voter gives up")
     assert victim.process.returncode == REFUSED, victim.process.returncode
-    assert "member remove" in victim.last_line(), victim.last_line()
+    assert "node remove" in victim.last_line(), victim.last_line()
     print(f"  {victim.last_line()}")
     leader.admin("member/remove", {"name": victim.name})
     assert victim.name not in members(leader)

@@ -73,12 +73,36 @@ def check_removal(cluster):
     assert silent.stop() == 0
 
 
+def check_removal_without_a_spare():
+    """A lost node is removed, unless it holds the only replica of a shard."""
+    with Cluster(3) as cluster:
+        cluster.start_all()
+        leader = cluster.wait_for_leader()
+        lost = next(node for node in cluster.nodes if node is not leader)
+        ostraka(leader, "keyspace", "create", "safe", "--db", "20")
+        ostraka(leader, "keyspace", "create", "single", "--db", "21", "--replicas", "1")
+        assert "no other node can take" in ostraka(leader, "node", "drain", lost.name, code=1)
+        ostraka(leader, "node", "undrain", lost.name)
+        wait_until(lambda: row_of(leader, lost.name).get("copies", 0) > 6, "it has a sole replica")
+        lost.kill()
+        wait_until(lambda: row_of(leader, lost.name).get("reachable") is False, "it is found down")
+        listed = json.loads(ostraka(leader, "node", "list", "--json"))["nodes"]
+        assert [row["role"] for row in listed] == ["voter"] * 3, listed
+        assert "--force" in ostraka(leader, "node", "remove", lost.name, code=1)
+        ostraka(leader, "keyspace", "drop", "single", "--yes")
+        wait_until(lambda: json.loads(leader.get("/admin/nodes")[1])["without_leader"] == 0,
+                   "the other shards have leaders")
+        assert "was removed" in ostraka(leader, "node", "remove", lost.name)
+        assert row_of(leader, lost.name) == {}
+
+
 def main():
     with Cluster(3, flags=("--dead-after", "3")) as cluster:
         cluster.start_all()
         wait_for_backups(cluster)
         check_labels(cluster.nodes[0])
         check_removal(cluster)
+    check_removal_without_a_spare()
 
 
 if __name__ == "__main__":

@@ -151,7 +151,7 @@ def check_the_choice(node):
     ostraka(node, "keyspace", "create", "plain", "--db", "18", "--replication", "consensus")
     assert "consensus" in ostraka(node, "keyspace", "list")
     shown = ostraka(node, "keyspace", "show", "plain")
-    assert "plain: slots" in shown and "2 of 3 copies have it on disk" in shown, shown
+    assert "plain: slots" in shown and "2 of 3 replicas have it on disk" in shown, shown
     for words, reason in (
             (("create", "a", "--db", "19", "--mode", "performance"), "primary-backup"),
             (("create", "a", "--db", "19", "--replication", "leaderless", "--read", "4"), "only 3"),
@@ -167,7 +167,7 @@ def check_what_a_ring_shows(node):
         return "no recent clock measurement" not in shown and shown
 
     shown = wait_until(shown_with_all_clocks, "all clocks are read")
-    assert "its reads wait for 2 and its writes for 2 of 3 copies" in shown, shown
+    assert "its reads wait for 2 and its writes for 2 of 3 replicas" in shown, shown
     assert re.search(r"^loss window: [1-9]\d* ms; ", shown, re.M), shown
     metrics = dict(re.findall(r'^ostraka_leaderless_(\w+)\{keyspace="ring"\} (\S+)$',
                               node.get("/metrics")[1], re.M))

@@ -64,11 +64,22 @@ def check_laboratory():
 def check_help():
     """Every help text has an example and the exit codes, where there is more than one."""
     for words in ("", "server", "demo", "status", "leader", "leader transfer", "member",
+                  "node", "node add", "node promote", "node remove",
                   "member list", "member add", "member promote", "member remove", "get", "put",
                   "del", "scan", "bench", "sim", "lab", "lab list", "lab show", "lab run",
                   "lab serve", "lab export", "check", "version", "completion", "txn"):
         code, out, _ = run(*words.split(), "--help")
         assert code == 0 and "xample" in out and "ostraka " + words in out, f"{words}: {out}"
+
+
+def check_help_sections():
+    """Common commands and flags come first. Obsolete commands work, but are not listed."""
+    listed = run("--help")[1]
+    assert listed.index("  server ") < listed.index("  node ") < listed.index("For developers:")
+    assert "  sim " in listed.partition("For developers:")[2] and "  member " not in listed, listed
+    for words, common in (("server", "--data-dir"), ("keyspace create", "--replication")):
+        first = run(*words.split(), "--help")[1].partition("Options:\n")[2].partition("\n\n")[0]
+        assert common in first and first.count("\n  --") <= 12, first
 
 
 def check_endpoints(cluster):
@@ -165,6 +176,7 @@ def main():
     check_parsing()
     check_laboratory()
     check_help()
+    check_help_sections()
     with tempfile.TemporaryDirectory(prefix="ostraka-wrong-") as name:
         folder = pathlib.Path(name)
         check_files(folder)

@@ -27,7 +27,7 @@ function quorumProblems(status) {
   if (status.leader !== null) {
     return limited(down.map((name) => problem("warning", `${name} is unreachable.`,
       "Start it again. If it is lost for good, remove it and join a new node:",
-      cli("member", "remove", name))));
+      cli("node", "remove", name))));
   }
   const voters = status.nodes.filter((node) => node.voter);
   if (2 * voters.filter((node) => node.reachable).length > voters.length) {

@@ -175,12 +175,12 @@ class LeaderCommand final : public Command {
 class MemberCommand final : public Command {
  public:
   CLI::App* declare(CLI::App& root) override {
-    CLI::App* app = root.add_subcommand("member", "Manage cluster membership");
+    CLI::App* app = root.add_subcommand("member", "Obsolete: use 'ostraka node'");
     app->require_subcommand(1);
     list_ = app->add_subcommand("list", "List voters and learners");
     add_ = app->add_subcommand("add", "Add a node as a learner; then start it with --join");
     promote_ = app->add_subcommand("promote", "Promote a learner to voter");
-    remove_ = app->add_subcommand("remove", "Remove a member permanently");
+    remove_ = app->add_subcommand("remove", "Remove a member without draining it");
     for (CLI::App* each : {list_, add_, promote_, remove_}) {
       endpoint_.declare(*each);
     }

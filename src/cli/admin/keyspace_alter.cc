@@ -162,11 +162,13 @@ void KeyspaceChanges::declare(CLI::App& keyspace) {
     each->add_option("name,--name", name_,
                      "Keyspace name, or the number of a database from 0 to 15")
         ->required();
-    endpoint_.declare(*each);
   }
   show_->footer("Example: ostraka keyspace show sessions");
   declare_alter();
   declare_replace();
+  for (CLI::App* each : {show_, alter_, replace_}) {
+    endpoint_.declare(*each);
+  }
 }
 
 void KeyspaceChanges::declare_replace() {
@@ -195,28 +197,18 @@ int KeyspaceChanges::replace() {
 void KeyspaceChanges::declare_alter() {
   using Type = cluster::keyspace_settings::Argument::Type;
   KeyspaceFlags& flags = flags_.emplace(*alter_, KeyspaceFlags::For::alter);
-  // The help lists the flags for resharding after the common ones.
-  flags.declare("replicas");
   flags.declare("spread", Type::text);  // a list could not be empty
-  for (const char* field :
-       {"zone_replicas", "log_replicas", "read_replicas", "prefer_leader", "split_bytes",
-        "split_ops", "history_ms", "changes_ms", "commit_wait_ms", "compact_after_ms", "maxmemory",
-        "maxmemory_policy", "reads", "pipeline_order"}) {
-    flags.declare(field);
-  }
   CLI::Option* const partition = flags.declare("partition", Type::text);  // may also be "whole"
   alter_
       ->add_option("--as", new_name_, "Keyspace name of the sharded database (default: db0 … db15)")
       ->needs(partition);
-  flags.declare("shards");
-  flags.declare("split_at");
-  flags.declare("member_order")->needs(partition);
   alter_->add_flag("--no-wait", no_wait_, "Start the copy and return without waiting");
   alter_->add_flag("--cancel", cancels_, "Cancel the running copy, unless its cutover has begun");
   alter_->add_option("--copy-rate", copy_rate_, "Copy at most this much per second (default: 64MB)")
       ->transform(CLI::AsSizeValue(/*kb_is_1000=*/false));
   preview_.declare(*alter_);
   flags.declare_remaining();
+  alter_->get_option("--member-order")->needs(partition);
   alter_->footer(
       "Omitted settings are unchanged. Replicas are added and removed online, a few at a time.\n"
       "Databases 0 to 15 share one history retention: ostraka keyspace alter 0 --history 1h\n"

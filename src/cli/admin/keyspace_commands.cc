@@ -80,13 +80,13 @@ class KeyspaceCommand final : public Command {
     create_ = app->add_subcommand("create",
                                   "Create a keyspace; clients SELECT it by its database number");
     drop_ = app->add_subcommand("drop", "Delete a keyspace and all of its data");
-    for (CLI::App* each : {list_, create_, drop_}) {
-      endpoint_.declare(*each);
-    }
     for (CLI::App* each : {create_, drop_}) {
       each->add_option("name,--name", name_, "Keyspace name")->required();
     }
     declare_create();
+    for (CLI::App* each : {list_, create_, drop_}) {
+      endpoint_.declare(*each);
+    }
     changes_.declare(*app);
     drop_->add_flag("--yes", confirmed_, "Skip the confirmation prompt");
     list_->footer("Example: ostraka keyspace list --endpoint 127.0.0.1:8401");

@@ -203,10 +203,7 @@ CLI::Option* KeyspaceFlags::declare(std::string_view field, std::optional<Argume
   CLI::Option* const option = bind_argument(
       {.app = app_, .names = setting->flag.names, .help = help, .value = values_[setting->field]},
       type.has_value() ? Argument{.type = *type} : setting->flag.argument);
-  if (setting->flag.section == cluster::keyspace_settings::HelpSection::replication) {
-    option->group("Replication");
-  }
-  return option;
+  return option->group(setting->flag.section);
 }
 
 void KeyspaceFlags::declare_remaining() {

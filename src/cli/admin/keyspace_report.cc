@@ -131,13 +131,13 @@ void print_guarantees(const Json& keyspace) {
   if (promises == keyspace.end()) {
     return;
   }
-  fmt::print("  write acknowledged when: {}\n", cell(*promises, "write"));
-  fmt::print("  reads return: {}\n", cell(*promises, "read"));
+  fmt::print("  writes: {}\n", cell(*promises, "write"));
+  fmt::print("  reads: {}\n", cell(*promises, "read"));
   if (promises->contains("session")) {
-    fmt::print("  session reads: {}\n", cell(*promises, "session"));
+    fmt::print("  sessions: {}\n", cell(*promises, "session"));
   }
-  fmt::print("  data loss on node failure: {}\n", cell(*promises, "loss"));
-  fmt::print("  downtime on node failure: {}\n", cell(*promises, "outage"));
+  fmt::print("  data loss: {}\n", cell(*promises, "loss"));
+  fmt::print("  downtime: {}\n", cell(*promises, "outage"));
 }
 
 }  // namespace ostraka::cli

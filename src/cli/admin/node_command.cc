@@ -1,4 +1,4 @@
-// The subcommand `node`: lists, labels, drains and removes nodes through the HTTP API of any node.
+// The subcommand `node`: lists, adds, promotes, labels, drains and removes nodes.
 #include "cli/admin/admin_client.h"
 #include "cli/admin/placement_summary.h"
 #include "cli/commands.h"
@@ -55,34 +55,51 @@ std::vector<std::string> split_labels(const std::vector<std::string>& words) {
   return labels;
 }
 
+// Null if `answer[list]` has no row with this name.
+Json row_of(const Json& answer, const char* list, const std::string& name) {
+  for (const Json& row : answer.value(list, Json::array())) {
+    if (row.value("name", Json()) == name) {
+      return row;
+    }
+  }
+  return {};
+}
+
 class NodeCommand final : public Command {
  public:
   CLI::App* declare(CLI::App& root) override {
-    CLI::App* app = root.add_subcommand("node", "Manage replica placement on nodes");
+    CLI::App* app = root.add_subcommand("node", "List, add, label, drain and remove nodes");
     app->require_subcommand(1);
-    list_ = app->add_subcommand("list", "List nodes with their replica and leader counts");
+    list_ = app->add_subcommand("list", "List nodes with their roles, replicas and leaders");
+    add_ = app->add_subcommand("add", "Announce a learner; optional, because --join also adds it");
+    promote_ = app->add_subcommand("promote", "Make a learner a voter of the meta shard");
     drain_ = app->add_subcommand("drain", "Move all replicas off a node online");
     undrain_ = app->add_subcommand("undrain", "Allow a drained node to hold replicas again");
     remove_ = app->add_subcommand("remove", "Drain a node, then remove it from the cluster");
     label_ = app->add_subcommand("label", "Set a node's locality labels, such as zone=a host=m7");
-    for (CLI::App* each : {list_, drain_, undrain_, remove_, label_}) {
+    for (CLI::App* each : {list_, add_, promote_, drain_, undrain_, remove_, label_}) {
       endpoint_.declare(*each);
     }
-    for (CLI::App* each : {drain_, undrain_, remove_, label_}) {
+    for (CLI::App* each : {add_, promote_, drain_, undrain_, remove_, label_}) {
       each->add_option("name,--name", name_, "Name of the node")->required();
     }
+    add_->add_option("--peer", address_, "Peer address of the node, as HOST:PORT")->required();
     list_->add_flag("--load", shows_load_,
                     "Show CPU, memory and disk usage, and bytes sent, reads and writes per second");
     drain_->add_flag("--no-wait", no_wait_,
                      "Start draining and return; 'ostraka node list' shows the progress");
     remove_->add_flag(
         "--force", force_,
-        "Remove the node even if it is unreachable and may hold the only replica of some writes");
+        "Remove an unreachable node even if shards need it, or only it may have some writes");
     label_->add_option("labels", labels_, "LABEL=VALUE …; replaces all existing labels");
     list_->footer("Example: ostraka node list");
+    add_->footer("Example: ostraka node add n4 --peer 10.0.0.4:7379");
+    promote_->footer("Example: ostraka node promote n4");
     drain_->footer("Draining continues if you stop this command.\nExample: ostraka node drain n2");
     undrain_->footer("Example: ostraka node undrain n2");
     remove_->footer(
+        "The removal is permanent. An unreachable node is removed even if no other node can take\n"
+        "its replicas, provided that every shard has a leader without it.\n"
         "If you stop this command, draining continues but the node remains a member.\n"
         "Example: ostraka node remove n2");
     label_->footer("Example: ostraka node label n2 zone=a host=m7");
@@ -101,19 +118,10 @@ class NodeCommand final : public Command {
       return list();
     }
     Json answer;
-    int code = remove_->parsed() ? check_removal() : kExitOk;
-    if (code == kExitOk) {
-      code = change(answer);
-    }
-    if (code == kExitOk && (remove_->parsed() || (drain_->parsed() && !no_wait_))) {
-      code = await_drained();
-    }
-    if (code == kExitOk && remove_->parsed()) {
-      code = ask(
-          endpoint_,
-          {.method = "POST", .path = "/admin/member/remove", .body = to_body({{"name", name_}})},
-          answer);
-    }
+    const int code = remove_->parsed()    ? remove(answer)
+                     : promote_->parsed() ? change_membership("promote", answer)
+                     : add_->parsed()     ? change_membership("add", answer)
+                                          : change(answer);
     if (code != kExitOk) {
       return code;
     }
@@ -121,6 +129,8 @@ class NodeCommand final : public Command {
       fmt::print("{}\n", answer.dump());
     } else if (remove_->parsed()) {
       fmt::print("{} was removed\n", name_);
+    } else if (answer.contains("members")) {
+      print_table(answer["members"], {"name", "id", "role", "address"});
     } else {
       print_table(flat(Json::array({answer})), {"name", "draining", "labels"});
     }
@@ -133,17 +143,53 @@ class NodeCommand final : public Command {
     if (const int code = ask(endpoint_, {.path = "/admin/nodes"}, answer); code != kExitOk) {
       return code;
     }
-    const Json nodes = answer.value("nodes", Json::array());
+    Json& nodes = answer["nodes"];
+    if (const int code = add_membership(nodes); code != kExitOk) {
+      return code;
+    }
     if (endpoint_.json) {
       fmt::print("{}\n", answer.dump());
     } else if (shows_load_) {
       print_table(in_megabytes(nodes), {"name", "processor_percent", "memory_mb", "disk_used_mb",
                                         "disk_free_mb", "sent_mb", "reads", "writes"});
     } else {
-      print_table(flat(nodes), {"name", "copies", "leads", "operations", "draining", "labels"});
+      print_table(flat(nodes), {"name", "copies", "leads", "operations", "draining", "labels", "role", "reachable", "address"});
       fmt::print("{}", placement_summary(answer));
     }
     return kExitOk;
+  }
+
+  // Adds `role` and `address`, which only the membership has.
+  int add_membership(Json& nodes) const {
+    Json membership;
+    const int code = ask(endpoint_, {.path = "/admin/members"}, membership);
+    for (Json& node : nodes) {
+      const Json member = code == kExitOk ? row_of(membership, "members", cell(node, "name")) : Json();
+      if (!member.is_null()) {
+        node["role"] = member["role"];
+        node["address"] = member["address"];
+      }
+    }
+    return code;
+  }
+
+  int change_membership(const std::string& action, Json& answer) const {
+    Json body{{"name", name_}};
+    if (!address_.empty()) {
+      body["address"] = address_;
+    }
+    return ask(endpoint_, {.method = "POST", .path = "/admin/member/" + action, .body = to_body(body)}, answer);
+  }
+
+  int remove(Json& answer) {
+    Json status;
+    int code = ask(endpoint_, {.path = "/status"}, status);
+    // Cluster version 1 has no keyspaces, so there is nothing to drain.
+    if (code == kExitOk && status.value("cluster_version", Json(1)) >= 2) {
+      code = check_removal();
+      code = code == kExitOk ? change(answer) : code;
+    }
+    return code == kExitOk ? change_membership("remove", answer) : code;
   }
 
   // Runs before the drain starts, so that a refusal changes nothing.
@@ -181,8 +227,9 @@ class NodeCommand final : public Command {
       }
       body["labels"][label.substr(0, equals)] = label.substr(equals + 1);
     }
-    return ask(endpoint_, {.method = "POST", .path = "/admin/node/change", .body = to_body(body)},
-               answer);
+    const int code = ask(endpoint_, {.method = "POST", .path = "/admin/node/change", .body = to_body(body)}, answer);
+    const bool waits = remove_->parsed() || (drain_->parsed() && !no_wait_);
+    return code == kExitOk && waits ? await_drained() : code;
   }
 
   int await_drained() {
@@ -204,17 +251,15 @@ class NodeCommand final : public Command {
 
   // Returns the exit code when there is nothing more to wait for.
   std::optional<int> report_progress(const Json& answer) {
-    const Json nodes = answer.value("nodes", Json::array());
-    const auto node = std::find_if(nodes.begin(), nodes.end(), [this](const Json& each) {
-      return cell(each, "name") == name_;
-    });
-    if (node == nodes.end() || node->value("draining", Json()) != true) {
+    const Json node = row_of(answer, "nodes", name_);
+    if (node.is_null() || node.value("draining", Json()) != true) {
       print_error(name_ + " was removed or undrained in the meantime");
       return kExitFailed;
     }
-    const std::string replicas = cell(*node, "copies");
+    const std::string replicas = cell(node, "copies");
     std::string text = fmt::format("replicas left on {}: {}", name_, replicas);
-    if (const std::string unled = cell(answer, "without_leader"); unled != "0") {
+    const std::string unled = cell(answer, "without_leader");
+    if (unled != "0") {
       text += fmt::format("; shards that cannot move because they have no leader: {}", unled);
     }
     if (!endpoint_.json && std::exchange(shown_, text) != text) {
@@ -225,15 +270,38 @@ class NodeCommand final : public Command {
       // A node that became unreachable during the drain was declared dead, not drained.
       return !remove_->parsed() || accepts_risk(answer) ? kExitOk : kExitFailed;
     }
-    if (cell(*node, "irreplaceable") == replicas) {
-      print_error(why_replicas_stay(*node));
+    const bool is_stuck = cell(node, "irreplaceable") == replicas;
+    const bool is_down = node.value("reachable", Json()) == false;
+    if (remove_->parsed() && is_down && (is_stuck || (unled != "0" && force_))) {
+      return abandon_replicas(answer);
+    }
+    if (is_stuck) {
+      print_error(why_replicas_stay(node));
       return kExitFailed;
     }
     return std::nullopt;
   }
 
+  // A shard that has a leader while the node is down has all acknowledged writes without it.
+  int abandon_replicas(const Json& nodes) {
+    if (const std::string unled = cell(nodes, "without_leader"); unled != "0" && !force_) {
+      print_error(fmt::format(
+          "{0} shard(s) have no leader and may need {1}, which stays draining. Restart it, or wait "
+          "for the elections and repeat this command. If it is lost, add --force, and then run "
+          "'ostraka shard recover'",
+          unled, name_));
+      return kExitFailed;
+    }
+    if (!accepts_risk(nodes)) {
+      return kExitFailed;
+    }
+    print_error(fmt::format("warning: the shards of {} lack a replica until another node takes it", name_));
+    return kExitOk;
+  }
+
   AdminEndpoint endpoint_;
   std::string name_;
+  std::string address_;
   std::vector<std::string> labels_;
   bool shows_load_ = false;
   bool no_wait_ = false;
@@ -241,6 +309,8 @@ class NodeCommand final : public Command {
   bool has_warned_ = false;
   std::string shown_;  // the last progress line
   CLI::App* list_ = nullptr;
+  CLI::App* add_ = nullptr;
+  CLI::App* promote_ = nullptr;
   CLI::App* drain_ = nullptr;
   CLI::App* undrain_ = nullptr;
   CLI::App* remove_ = nullptr;

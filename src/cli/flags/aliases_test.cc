@@ -42,8 +42,8 @@ constexpr auto kFlagAliases = std::to_array<FlagAlias>({
 TEST(FlagAliases, BothNamesSelectTheSameOption) {
   CLI::App root;
   std::vector<std::unique_ptr<Command>> commands;
-  for (const CommandFactory factory : program_commands()) {
-    commands.push_back(factory());
+  for (const CommandRow& row : program_commands()) {
+    commands.push_back(row.make());
     commands.back()->declare(root);
   }
   for (const FlagAlias& alias : kFlagAliases) {

@@ -3,6 +3,7 @@
 #include "cli/client/endpoint_errors.h"
 #include "cli/commands.h"
 #include "cli/flags/password_flags.h"
+#include "cli/help/sections.h"
 
 #include <fmt/format.h>
 
@@ -37,6 +38,7 @@ base::Result<client::RedisClient> reach(const client::RedisServer& server) {
 }  // namespace
 
 void RedisFlags::declare(CLI::App& app) {
+  declare_in_section(app, kConnectionSection, [&] {
   app.add_option("--endpoint", endpoints_,
                  "Redis address or URL of any node, or a comma-separated list (default: "
                  "OSTRAKA_ENDPOINT or 127.0.0.1:6379)")
@@ -44,6 +46,7 @@ void RedisFlags::declare(CLI::App& app) {
   add_user_flag(app, user_);
   add_password_flags(app, password_);
   tls_.declare(app);
+  });
 }
 
 int RedisFlags::load() {

@@ -1,6 +1,7 @@
 // The subcommand `completion`: generates bash and zsh completion scripts from the declared flags,
 // so that the scripts cannot become outdated.
 #include "cli/commands.h"
+#include "cli/help/sections.h"
 
 #include <CLI/CLI.hpp>
 #include <fmt/format.h>
@@ -21,7 +22,7 @@ std::string words_of(const CLI::App& app) {
       words.push_back("--" + name);
     }
   }
-  for (const CLI::App* child : app.get_subcommands([](const CLI::App*) { return true; })) {
+  for (const CLI::App* child : listed_subcommands(app)) {
     words.push_back(child->get_name());
   }
   std::ranges::sort(words);

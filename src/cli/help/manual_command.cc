@@ -1,6 +1,7 @@
 // The subcommand `manual`: generates the manual pages and the table of settings from the declared
 // flags, so that they cannot become outdated.
 #include "cli/commands.h"
+#include "cli/help/sections.h"
 
 #include <CLI/CLI.hpp>
 #include <fmt/format.h>
@@ -11,6 +12,7 @@
 #include <cstring>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 namespace ostraka::cli {
@@ -51,9 +53,15 @@ std::string roff(std::string_view text) {
 }
 
 void add_options(const CLI::App& app, std::string& out) {
-  for (const CLI::Option* option : app.get_options()) {
-    out +=
-        fmt::format(".TP\n.B {}\n{}\n", roff(shape_of(*option)), roff(option->get_description()));
+  bool is_first = true;
+  for (const auto& [title, options] : by_section(app.get_options())) {
+    if (!std::exchange(is_first, false)) {
+      out += fmt::format(".PP\n.I {}\n", roff(title));
+    }
+    for (const CLI::Option* option : options) {
+      out +=
+          fmt::format(".TP\n.B {}\n{}\n", roff(shape_of(*option)), roff(option->get_description()));
+    }
   }
 }
 
@@ -79,9 +87,12 @@ std::string page_of(const CLI::App& app, const CLI::App& root) {
   add_options(app, out);
   if (is_root) {
     out += ".SH COMMANDS\n";
-    for (const CLI::App* child : children_of(app)) {
-      out += fmt::format(".TP\n.BR ostraka\\-{} (1)\n{}\n", child->get_name(),
-                         roff(child->get_description()));
+    for (const auto& [section, children] : by_section(listed_subcommands(app))) {
+      out += fmt::format(".SS {}\n", roff(section));
+      for (const CLI::App* child : children) {
+        out += fmt::format(".TP\n.BR ostraka\\-{} (1)\n{}\n", child->get_name(),
+                           roff(child->get_description()));
+      }
     }
   } else if (!children_of(app).empty()) {
     out += ".SH COMMANDS\n";
@@ -103,9 +114,14 @@ std::string cell(std::string_view text) {
 }
 
 std::string table_of(const CLI::App& app) {
-  std::string out = "| setting | description |\n|---|---|\n";
-  for (const CLI::Option* option : app.get_options()) {
-    if (!option->get_positional() && option->get_lnames() != std::vector<std::string>{"help"}) {
+  const auto is_setting = [&app](const CLI::Option* option) {
+    return !option->get_positional() && option != app.get_help_ptr();
+  };
+  std::string out;
+  for (const auto& [title, options] : by_section(app.get_options(is_setting))) {
+    out += out.empty() ? "" : fmt::format("\n### {}\n\n", title);
+    out += "| setting | description |\n|---|---|\n";
+    for (const CLI::Option* option : options) {
       out += fmt::format("| `{}` | {} |\n", fmt::join(option->get_lnames(), "`, `"),
                          cell(option->get_description()));
     }
@@ -131,7 +147,7 @@ class ManualCommand final : public Command {
     root_ = &root;
     CLI::App* app = root.add_subcommand("manual", "Print the manual page of a command");
     app->add_option("command", command_, "Command name (default: the page for the whole program)");
-    app->add_flag("--table", table_, "Print the command's settings as a Markdown table instead");
+    app->add_flag("--table", table_, "Print the command's settings as Markdown tables instead");
     app->add_option("--all", folder_, "Write all pages to this directory instead");
     app->footer("Example: ostraka manual server | man -l -");
     return app;

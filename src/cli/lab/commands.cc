@@ -4,14 +4,14 @@
 
 namespace ostraka::cli {
 
-std::span<const CommandFactory> laboratory_commands() {
-  static const std::vector<CommandFactory> kCommands = [] {
-    std::vector<CommandFactory> commands;
-    for (const CommandFactory factory : program_commands()) {
-      commands.push_back(factory == name_sim_command     ? make_sim_command
-                         : factory == name_check_command ? make_check_command
-                         : factory == name_lab_command   ? make_lab_command
-                                                         : factory);
+std::span<const CommandRow> laboratory_commands() {
+  static const std::vector<CommandRow> kCommands = [] {
+    std::vector<CommandRow> commands(program_commands().begin(), program_commands().end());
+    for (CommandRow& row : commands) {
+      row.make = row.make == name_sim_command     ? make_sim_command
+                 : row.make == name_check_command ? make_check_command
+                 : row.make == name_lab_command   ? make_lab_command
+                                                  : row.make;
     }
     return commands;
   }();

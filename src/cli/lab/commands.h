@@ -11,7 +11,7 @@
 
 namespace ostraka::cli {
 
-[[nodiscard]] std::span<const CommandFactory> laboratory_commands();
+[[nodiscard]] std::span<const CommandRow> laboratory_commands();
 
 std::unique_ptr<Command> make_sim_command();
 std::unique_ptr<Command> make_check_command();

@@ -42,8 +42,8 @@ void expect_words_unlike_flags(const CLI::App& app) {
 TEST(Commands, NoWordIsCalledLikeAFlag) {
   CLI::App root;
   std::vector<std::unique_ptr<Command>> commands;
-  for (const CommandFactory factory : laboratory_commands()) {
-    commands.push_back(factory());
+  for (const CommandRow& row : laboratory_commands()) {
+    commands.push_back(row.make());
     commands.back()->declare(root);
   }
   expect_words_unlike_flags(root);

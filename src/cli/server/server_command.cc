@@ -1,5 +1,6 @@
 // The subcommand `server`: declares the server's flags and runs a node.
 #include "cli/commands.h"
+#include "cli/help/sections.h"
 #include "cli/store/store_url.h"
 #include "node/server/flag_table.h"
 #include "node/server/flags.h"
@@ -66,8 +67,12 @@ class ServerCommand final : public Command {
   CLI::App* declare(CLI::App& root) override {
     CLI::App* app = root.add_subcommand("server", "Run a node");
     app->add_option("--config", config_, "TOML file whose keys are the names of these flags");
-    for (const server::FlagRow& row : server::flag_rows()) {
-      std::visit([&](auto member) { declare_server_flag(*app, row, flags_.*member); }, row.member);
+    for (const server::FlagSection& section : server::flag_sections()) {
+      declare_in_section(*app, section.title, [&] {
+        for (const server::FlagRow& row : section.rows) {
+          std::visit([&](auto member) { declare_server_flag(*app, row, flags_.*member); }, row.member);
+        }
+      });
     }
     // Applied while parsing, so that an error about another flag has this format too.
     app->get_option("--log-format")->each(apply_log_format)->trigger_on_parse();

@@ -41,14 +41,16 @@ constexpr Argument choice(const char* values) { return {.type = Type::choice, .v
 constexpr Argument duration_or_off(const char* examples, std::int64_t ms_max) {
   return {.type = Type::duration_or_off, .values = examples, .ms_max = ms_max};
 }
-constexpr Flag flag(const char* names, Argument argument) {
-  return {.names = names, .argument = argument, .section = HelpSection::general};
-}
-constexpr Flag replication_flag(const char* names, Argument argument) {
-  return {.names = names, .argument = argument, .section = HelpSection::replication};
-}
 
-// In the order of `keyspace create --help`.
+constexpr const char* kMainSection = "Options";
+constexpr const char* kShardingSection = "Sharding";
+constexpr const char* kPlacementSection = "Placement";
+constexpr const char* kHistorySection = "History and change streams";
+constexpr const char* kLimitsSection = "Limits";
+constexpr const char* kOrderSection = "Ordering";
+constexpr const char* kReplicationSection = "Settings of one replication kind";
+
+// In the order of `keyspace create --help`, within each section.
 constexpr auto kTable = std::to_array<Setting>({
     {.field = "database",
      .value = member<&Record::database>(Shown::always, kReadJointly),
@@ -58,7 +60,7 @@ constexpr auto kTable = std::to_array<Setting>({
      .since = kWithKeyspaces,
      .restore = Restore::at_creation,
      .standby = Standby::copied,
-     .flag = flag("--db", {Type::count}),
+     .flag = {"--db", {Type::count}, kMainSection},
      .help = "Database number for SELECT, 16 to 65535; required except with --api etcd, --storage "
              "shared or multi-leader replication",
      .alter_help = "The database number of an existing keyspace cannot be changed"},
@@ -70,7 +72,7 @@ constexpr auto kTable = std::to_array<Setting>({
      .since = if_set(model::kClusterVersionEtcd, "the etcd API needs"),
      .restore = Restore::at_creation,
      .standby = Standby::copied,
-     .flag = flag("--api", choice("redis,etcd")),
+     .flag = {"--api", choice("redis,etcd"), kMainSection},
      .help = "redis, or etcd: one shard with revisions, leases and watches, served by 'ostraka "
              "server --etcd' (default: redis)",
      .alter_help = kNoFlag},
@@ -82,7 +84,7 @@ constexpr auto kTable = std::to_array<Setting>({
      .since = kWithKeyspaces,
      .restore = Restore::at_creation,
      .standby = Standby::copied,
-     .flag = flag("--partition", choice("slots,range")),
+     .flag = {"--partition", choice("slots,range"), kMainSection},
      .help = "slots: 16,384 CRC16 hash slots with {tags}, as in Redis Cluster; range: ordered key "
              "ranges (default: slots)",
      .alter_help = "range or slots; whole makes a database from 0 to 15 unsharded again"},
@@ -94,7 +96,7 @@ constexpr auto kTable = std::to_array<Setting>({
      .since = kWithKeyspaces,
      .restore = Restore::at_creation,
      .standby = Standby::copied,
-     .flag = flag("--replicas", {Type::count}),
+     .flag = {"--replicas", {Type::count}, kMainSection},
      .help = "Replication factor: 1, 3 or 5 with consensus, otherwise up to 5 (default: 3, or 2 "
              "with primary-backup)",
      .alter_help = "Replication factor: 1, 3 or 5 with consensus"},
@@ -106,7 +108,7 @@ constexpr auto kTable = std::to_array<Setting>({
      .since = kWithKeyspaces,
      .restore = Restore::at_creation,
      .standby = Standby::own,
-     .flag = flag("--shards", {Type::count}),
+     .flag = {"--shards", {Type::count}, kShardingSection},
      .help = "Initial number of shards with --partition slots (default: two per node)",
      .alter_help = "Number of new shards with --partition slots (default: as many as now)"},
     {.field = "split_at",
@@ -117,7 +119,7 @@ constexpr auto kTable = std::to_array<Setting>({
      .since = kWithKeyspaces,
      .restore = Restore::at_creation,
      .standby = Standby::copied,
-     .flag = flag("--split-at", {Type::keys}),
+     .flag = {"--split-at", {Type::keys}, kShardingSection},
      .help = "Initial split keys with --partition range",
      .alter_help = "Split keys of the new shards with --partition range (default: as now)"},
     {.field = "spread",
@@ -128,7 +130,7 @@ constexpr auto kTable = std::to_array<Setting>({
      .since = kWithKeyspaces,
      .restore = Restore::at_creation,
      .standby = Standby::own,
-     .flag = flag("--spread", {Type::list}),
+     .flag = {"--spread", {Type::list}, kPlacementSection},
      .help = "Labels whose values must differ between replicas, in addition to host (default: "
              "zone)",
      .alter_help = "Labels whose values must differ between replicas, such as zone,host; '' for "
@@ -141,7 +143,7 @@ constexpr auto kTable = std::to_array<Setting>({
      .since = kWithKeyspaces,
      .restore = Restore::at_creation,
      .standby = Standby::copied,
-     .flag = flag("--split-bytes", {Type::size}),
+     .flag = {"--split-bytes", {Type::size}, kShardingSection},
      .help = "Split a shard above this size; 0 = never (default: 1GB)",
      .alter_help = "Split a shard above this size, such as 256MB; 0 = never"},
     {.field = "split_ops",
@@ -152,7 +154,7 @@ constexpr auto kTable = std::to_array<Setting>({
      .since = kWithKeyspaces,
      .restore = Restore::at_creation,
      .standby = Standby::copied,
-     .flag = flag("--split-ops", {Type::number}),
+     .flag = {"--split-ops", {Type::number}, kShardingSection},
      .help = "Split a shard above this many operations per second, if it has more than its share "
              "of the load; 0 = never (default: 5000)",
      .alter_help = "Split a shard above this many operations per second, if it has more than its "
@@ -165,7 +167,7 @@ constexpr auto kTable = std::to_array<Setting>({
      .since = if_set(model::kClusterVersionSplitTags, "'split_tags' needs"),
      .restore = Restore::at_creation,
      .standby = Standby::copied,
-     .flag = flag("--split-tags", {Type::none}),
+     .flag = {"--split-tags", {Type::none}, kShardingSection},
      .help = "Let splits separate the keys of one slot or {tag}; commands across such a split "
              "stay atomic, as transactions",
      .alter_help =
@@ -178,7 +180,7 @@ constexpr auto kTable = std::to_array<Setting>({
      .since = unchecked(model::kClusterVersionSharedStorage),
      .restore = Restore::at_creation,
      .standby = Standby::copied,
-     .flag = flag("--storage", choice("local,shared")),
+     .flag = {"--storage", choice("local,shared"), kMainSection},
      .help = "local: each replica stores all data; shared: the data is in an object store, and "
              "the nodes cache it (default: local)",
      .alter_help = "local, or shared with --store"},
@@ -190,7 +192,7 @@ constexpr auto kTable = std::to_array<Setting>({
      .since = unchecked(model::kClusterVersionSharedStorage),
      .restore = Restore::at_creation,
      .standby = Standby::copied,
-     .flag = flag("--store", {Type::text}),
+     .flag = {"--store", {Type::text}, kMainSection},
      .help = "Store for --storage shared, as named by 'ostraka store add'",
      .alter_help = kSameHelp},
     {.field = "zone_replicas",
@@ -201,7 +203,7 @@ constexpr auto kTable = std::to_array<Setting>({
      .since = if_set(model::kClusterVersionZones, "replicas and reads by zone need"),
      .restore = Restore::at_creation,
      .standby = Standby::own,
-     .flag = flag("--zone-replicas", {Type::zone_counts}),
+     .flag = {"--zone-replicas", {Type::zone_counts}, kPlacementSection},
      .help = "Replicas of each shard by zone label, such as a=2,b=2,c=1; sets the replication "
              "factor; '' for none",
      .alter_help = kSameHelp},
@@ -213,7 +215,7 @@ constexpr auto kTable = std::to_array<Setting>({
      .since = if_set(model::kClusterVersionLogReplicas, "log-only replicas need"),
      .restore = Restore::at_creation,
      .standby = Standby::own,
-     .flag = flag("--log-replicas", {Type::count_or_zone_counts}),
+     .flag = {"--log-replicas", {Type::count_or_zone_counts}, kPlacementSection},
      .help = "Further voters of each shard that store only the log: by zone, such as w=1, or "
              "with shared storage a number; Raft only; '' for none",
      .alter_help = kSameHelp},
@@ -225,7 +227,7 @@ constexpr auto kTable = std::to_array<Setting>({
      .since = if_set(model::kClusterVersionZones, "replicas and reads by zone need"),
      .restore = Restore::at_creation,
      .standby = Standby::own,
-     .flag = flag("--read-replicas", {Type::zone_counts}),
+     .flag = {"--read-replicas", {Type::zone_counts}, kPlacementSection},
      .help = "Non-voting replicas of each shard in further zones, such as d=1; selects "
              "--read-policy zone; '' for none",
      .alter_help = kSameHelp},
@@ -237,7 +239,7 @@ constexpr auto kTable = std::to_array<Setting>({
      .since = kWithKeyspaces,
      .restore = Restore::at_creation,
      .standby = Standby::own,
-     .flag = flag("--prefer-leader", {Type::text}),
+     .flag = {"--prefer-leader", {Type::text}, kPlacementSection},
      .help = "Prefer leaders on nodes with this LABEL=VALUE",
      .alter_help = "Prefer leaders on nodes with this LABEL=VALUE; '' for no preference"},
     {.field = "reads",
@@ -248,7 +250,7 @@ constexpr auto kTable = std::to_array<Setting>({
      .since = if_set(model::kClusterVersionRecovery, "read balancing needs"),
      .restore = Restore::at_creation,
      .standby = Standby::copied,
-     .flag = flag("--read-policy,--reads", {Type::text}),
+     .flag = {"--read-policy,--reads", {Type::text}, kPlacementSection},
      .help = "Policy that selects the replica for reads after READONLY: near (the local replica, "
              "otherwise the leader), zone (the local replica, otherwise one in the node's zone), "
              "round-robin, weighted, random, least-connections, weighted-least-connections, "
@@ -262,7 +264,7 @@ constexpr auto kTable = std::to_array<Setting>({
      .since = if_given(model::kClusterVersionMvcc, "history retention needs"),
      .restore = Restore::after_load,
      .standby = Standby::followed,
-     .flag = flag("--history", duration_or_off("90s, 10m, 1h or 7d", codec::kRetentionMsMax)),
+     .flag = {"--history", duration_or_off("90s, 10m, 1h or 7d", codec::kRetentionMsMax), kHistorySection},
      .help = "Retention period of old MVCC versions, for historical reads: 10m, 1h, 7d, or off",
      .alter_help = kSameHelp},
     {.field = "changes_ms",
@@ -273,7 +275,7 @@ constexpr auto kTable = std::to_array<Setting>({
      .since = if_given(model::kClusterVersionChangeStreams, "change streams need"),
      .restore = Restore::after_load,
      .standby = Standby::followed,
-     .flag = flag("--changes", duration_or_off("1h, 24h or 7d", codec::kRetentionMsMax)),
+     .flag = {"--changes", duration_or_off("1h, 24h or 7d", codec::kRetentionMsMax), kHistorySection},
      .help = "Record a change stream and retain it for this period: 1h, 24h, 7d, or off, which "
              "deletes the recorded changes",
      .alter_help = kSameHelp},
@@ -285,7 +287,7 @@ constexpr auto kTable = std::to_array<Setting>({
      .since = if_set(model::kClusterVersionTransactions, "a commit wait needs"),
      .restore = Restore::after_load,
      .standby = Standby::followed,
-     .flag = flag("--commit-wait", duration_or_off("5ms", model::kCommitWaitMsMax)),
+     .flag = {"--commit-wait", duration_or_off("5ms", model::kCommitWaitMsMax), kHistorySection},
      .help = "Delay commits by this duration so that snapshots reflect real-time order: the "
              "maximum clock skew plus 2ms, or off",
      .alter_help = kSameHelp},
@@ -297,7 +299,7 @@ constexpr auto kTable = std::to_array<Setting>({
      .since = unchecked(model::kClusterVersionEtcd),
      .restore = Restore::at_creation,
      .standby = Standby::followed,
-     .flag = flag("--compact-after", duration_or_off("10m, 1h or 7d", kCompactAfterMsMax)),
+     .flag = {"--compact-after", duration_or_off("10m, 1h or 7d", kCompactAfterMsMax), kHistorySection},
      .help = "etcd API: compact revisions that are older than this, or off to leave compaction to "
              "clients (default: 1h)",
      .alter_help = kSameHelp},
@@ -309,7 +311,7 @@ constexpr auto kTable = std::to_array<Setting>({
      .since = unchecked(model::kClusterVersionCaches),
      .restore = Restore::after_load,
      .standby = Standby::overridable,
-     .flag = flag("--maxmemory", {Type::memory}),
+     .flag = {"--maxmemory", {Type::memory}, kLimitsSection},
      .help = "Limit on the size of all keys and values: 500mb, 2gb, or off (default: off)",
      .alter_help = kSameHelp},
     {.field = "maxmemory_policy",
@@ -320,7 +322,7 @@ constexpr auto kTable = std::to_array<Setting>({
      .since = unchecked(model::kClusterVersionCaches),
      .restore = Restore::after_load,
      .standby = Standby::overridable,
-     .flag = flag("--maxmemory-policy", {Type::eviction_policy}),
+     .flag = {"--maxmemory-policy", {Type::eviction_policy}, kLimitsSection},
      .help = "Which keys are deleted above --maxmemory, as in Redis: volatile-lru, volatile-lfu, "
              "volatile-random, volatile-ttl, allkeys-lru, allkeys-lfu, allkeys-random, noeviction "
              "(default: noeviction, which refuses writes instead)",
@@ -334,7 +336,7 @@ constexpr auto kTable = std::to_array<Setting>({
      .since = if_set(model::kClusterVersionPipelineOrder, "this pipeline order needs"),
      .restore = Restore::at_creation,
      .standby = Standby::followed,
-     .flag = flag("--pipeline-order", choice("connection,per-key")),
+     .flag = {"--pipeline-order", choice("connection,per-key"), kOrderSection},
      .help = "connection: pipelined writes become visible in the order sent; per-key: only writes "
              "to the same key do, which is faster (default: connection)",
      .alter_help = kSameHelp},
@@ -346,7 +348,7 @@ constexpr auto kTable = std::to_array<Setting>({
      .since = if_set(model::kClusterVersionMemberOrder, "'member_order' needs"),
      .restore = Restore::at_creation,
      .standby = Standby::copied,
-     .flag = flag("--member-order", choice("storage,redis")),
+     .flag = {"--member-order", choice("storage,redis"), kOrderSection},
      .help = "redis: small hashes keep their insertion order, and small integer sets are in "
              "numeric order; storage: no defined order, which is faster (default: storage)",
      .alter_help = kSameHelp},
@@ -359,7 +361,7 @@ constexpr auto kTable = std::to_array<Setting>({
      .since = if_set(model::kClusterVersionReplication, "{} replication needs"),
      .restore = Restore::at_creation,
      .standby = Standby::copied,
-     .flag = replication_flag("--replication", {Type::text}),
+     .flag = {"--replication", {Type::text}, kMainSection},
      .help = "consensus (default): majority quorum; primary-backup: one primary with backups; "
              "chain: writes enter at the head and are acknowledged by the tail; leaderless: read "
              "and write quorums on a hash ring; multi-leader: several clusters accept writes and "
@@ -373,7 +375,7 @@ constexpr auto kTable = std::to_array<Setting>({
      .since = if_set(model::kClusterVersionKeyspaceEngines, "an engine per keyspace needs"),
      .restore = Restore::at_creation,
      .standby = Standby::copied,
-     .flag = replication_flag("--engine", {Type::text}),
+     .flag = {"--engine", {Type::text}, kReplicationSection},
      .help = "Consensus: raft, multi-paxos or zab (default: the cluster's engine)",
      .alter_help = kSameHelp},
     {.field = "mode",
@@ -385,7 +387,7 @@ constexpr auto kTable = std::to_array<Setting>({
      .since = unchecked(model::kClusterVersionReplication),
      .restore = Restore::at_creation,
      .standby = Standby::copied,
-     .flag = replication_flag("--mode", {Type::text}),
+     .flag = {"--mode", {Type::text}, kReplicationSection},
      .help = "Primary-backup: writes wait for backups always (protection, the default), while the "
              "backups respond (availability), or never (performance)",
      .alter_help = "Primary-backup: writes wait for backups always (protection), while the backups "
@@ -399,7 +401,7 @@ constexpr auto kTable = std::to_array<Setting>({
      .since = unchecked(model::kClusterVersionReplication),
      .restore = Restore::at_creation,
      .standby = Standby::copied,
-     .flag = replication_flag("--sync-backups,--sync", {Type::count}),
+     .flag = {"--sync-backups,--sync", {Type::count}, kReplicationSection},
      .help = "Primary-backup: number of synchronous backups; 0 = all",
      .alter_help = kSameHelp},
     {.field = "alone_after_ms",
@@ -411,7 +413,7 @@ constexpr auto kTable = std::to_array<Setting>({
      .since = unchecked(model::kClusterVersionReplication),
      .restore = Restore::at_creation,
      .standby = Standby::copied,
-     .flag = replication_flag("--sync-timeout,--alone-after", {Type::duration}),
+     .flag = {"--sync-timeout,--alone-after", {Type::duration}, kReplicationSection},
      .help = "Availability mode: how long the primary waits for backups before it continues alone "
              "(default: 1s)",
      .alter_help = kSameHelp},
@@ -424,7 +426,7 @@ constexpr auto kTable = std::to_array<Setting>({
      .since = unchecked(model::kClusterVersionReplication),
      .restore = Restore::at_creation,
      .standby = Standby::absent,
-     .flag = replication_flag("--read-quorum,--read", {Type::count}),
+     .flag = {"--read-quorum,--read", {Type::count}, kReplicationSection},
      .help = "Leaderless: read quorum (default: a majority)",
      .alter_help = "Leaderless: read quorum"},
     {.field = "write_quorum",
@@ -436,7 +438,7 @@ constexpr auto kTable = std::to_array<Setting>({
      .since = unchecked(model::kClusterVersionReplication),
      .restore = Restore::at_creation,
      .standby = Standby::absent,
-     .flag = replication_flag("--write-quorum,--write", {Type::count}),
+     .flag = {"--write-quorum,--write", {Type::count}, kReplicationSection},
      .help = "Leaderless: write quorum (default: a majority)",
      .alter_help = "Leaderless: write quorum"},
     {.field = "conflict",
@@ -448,7 +450,7 @@ constexpr auto kTable = std::to_array<Setting>({
      .since = unchecked(model::kClusterVersionReplication),
      .restore = Restore::at_creation,
      .standby = Standby::absent,
-     .flag = replication_flag("--conflict", {Type::text}),
+     .flag = {"--conflict", {Type::text}, kReplicationSection},
      .help = "Leaderless: conflict resolution for concurrent writes: siblings (keep all, the "
              "default) or last-writer-wins. Multi-leader: merge (the default), last-writer-wins, "
              "site-priority or siblings",
@@ -461,7 +463,7 @@ constexpr auto kTable = std::to_array<Setting>({
      .since = if_set(model::kClusterVersionMultiLeader, "multi-leader replication needs"),
      .restore = Restore::never,
      .standby = Standby::absent,
-     .flag = replication_flag("--sites", {Type::list}),
+     .flag = {"--sites", {Type::list}, kReplicationSection},
      .help = "Multi-leader: all sites, in the same order at each; can be altered",
      .alter_help = kSameHelp},
     {.field = "site",
@@ -473,7 +475,7 @@ constexpr auto kTable = std::to_array<Setting>({
      .since = unchecked(model::kClusterVersionMultiLeader),
      .restore = Restore::never,
      .standby = Standby::absent,
-     .flag = replication_flag("--site", {Type::text}),
+     .flag = {"--site", {Type::text}, kReplicationSection},
      .help = "Multi-leader: this cluster's name (default: the one site that was not added)",
      .alter_help = kSameHelp},
     {.field = "site_rank",
@@ -485,7 +487,7 @@ constexpr auto kTable = std::to_array<Setting>({
      .since = unchecked(model::kClusterVersionMultiLeader),
      .restore = Restore::never,
      .standby = Standby::absent,
-     .flag = replication_flag("--site-rank", {Type::count}),
+     .flag = {"--site-rank", {Type::count}, kReplicationSection},
      .help = "Multi-leader: this site's rank for site-priority (default: its place in --sites)",
      .alter_help = kSameHelp},
     {.field = "topology",
@@ -497,7 +499,7 @@ constexpr auto kTable = std::to_array<Setting>({
      .since = unchecked(model::kClusterVersionMultiLeader),
      .restore = Restore::never,
      .standby = Standby::absent,
-     .flag = replication_flag("--topology", {Type::text}),
+     .flag = {"--topology", {Type::text}, kReplicationSection},
      .help = "Multi-leader: mesh (the default), star (the first site is the hub) or ring",
      .alter_help = kSameHelp},
     {.field = "site_retention_ms",
@@ -509,7 +511,7 @@ constexpr auto kTable = std::to_array<Setting>({
      .since = unchecked(model::kClusterVersionMultiLeader),
      .restore = Restore::never,
      .standby = Standby::absent,
-     .flag = replication_flag("--site-retention", {Type::duration}),
+     .flag = {"--site-retention", {Type::duration}, kReplicationSection},
      .help = "Multi-leader: a site that is away for longer catches up by a full copy (default: "
              "24h)",
      .alter_help = kSameHelp},

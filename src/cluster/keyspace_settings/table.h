@@ -99,12 +99,10 @@ struct Argument {
   std::int64_t ms_max = 0;  // of duration_or_off
 };
 
-enum class HelpSection : std::uint8_t { general, replication };
-
 struct Flag {
   const char* names;
   Argument argument;
-  HelpSection section;
+  const char* section;  // its title in --help
 };
 
 // Setting::fixed of a setting that a migration into new shards can change.

@@ -135,7 +135,7 @@ std::string rejection_reason(const model::Configuration& now, const model::Confi
   }
   return fmt::format(
       "the cluster would have no leader: of the {} voters that it would have, {} "
-      "must answer, and {} {} not; start {}, or remove {} first ('ostraka member "
+      "must answer, and {} {} not; start {}, or remove {} first ('ostraka node "
       "remove {}')",
       target.voters.size(), majority, names, missing.size() == 1 ? "does" : "do",
       missing.size() == 1 ? "it" : "them", missing.size() == 1 ? "it" : "one of them",
@@ -352,7 +352,7 @@ port::Task<base::Status> MemberChanges::transfer(model::Member member) {
   const model::Configuration& now = leading()->protocol().configuration();
   if (std::ranges::find(now.voters, member.id, &model::Member::id) == now.voters.end()) {
     co_return std::unexpected(refusal(fmt::format(
-        "'{0}' is a learner: promote it first ('ostraka member promote {0}')", member.name)));
+        "'{0}' is a learner: promote it first ('ostraka node promote {0}')", member.name)));
   }
   if (member.id == parts_.self) {
     co_return {};

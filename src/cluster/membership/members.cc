@@ -124,7 +124,7 @@ std::string contradiction(const std::vector<InitialMember>& given, model::Cluste
   }
   return "--cluster differs from the stored membership, which is " + describe(members) +
          ": list these members with their current addresses, or omit --cluster; change members "
-         "with 'ostraka member'";
+         "with 'ostraka node'";
 }
 
 std::vector<model::Member> all_members(const model::Configuration& configuration) {

@@ -71,7 +71,7 @@ std::string replacement_rejection_reason(const model::Member& member,
   }
   return fmt::format(
       "{0}: start the missing nodes, or this node with its old disk; to give up that disk, run "
-      "'ostraka member remove {1}'",
+      "'ostraka node remove {1} --force'",
       need, member.name);
 }
 

@@ -18,7 +18,7 @@ namespace {
 
 constexpr base::Duration kVoterCheckInterval = base::Duration::seconds(1);
 // Keeps a flapping node from getting a vote, and lets an operator who has just added a node finish
-// their own `member promote` and `member remove` first.
+// their own `node promote` and `node remove` first.
 constexpr base::Duration kSteadyAfter = base::Duration::seconds(15);
 constexpr base::Duration kUnreadyAfter = base::Duration::seconds(2);
 constexpr base::Duration kPinLimit = base::Duration::seconds(5);

@@ -188,7 +188,7 @@ std::string voter_warning(std::size_t members, std::size_t voters, std::size_t r
                        voters, voters == 1 ? "voter" : "voters",
                        members < kVotersLeast
                            ? "add nodes until there are three"
-                           : "promote learners until there are three ('ostraka member list')");
+                           : "promote learners until there are three ('ostraka node list')");
   }
   if (reachable_voters < voters && reachable_voters == voters / 2 + 1) {
     return fmt::format(

@@ -361,7 +361,7 @@ port::Task<JoinReply> AdminService::replace(AdminRequest request) {
     co_return join_failure(
         base::ErrorCode::unsupported,
         "a member with this name has another disk, and a node runs an older release: "
-        "upgrade it, or run 'ostraka member remove " +
+        "upgrade it, or run 'ostraka node remove " +
             request.name + "'");
   }
   const base::Status replaced = co_await changes_.carry_out(std::move(request));

@@ -63,9 +63,6 @@ Json keyspace_json(const model::KeyspaceRecord& keyspace, const KeyspaceTotals& 
                      {"read", promises.read},
                      {"loss", promises.loss},
                      {"outage", promises.outage}};
-  if (keyspace.api == model::KeyspaceApi::etcd) {
-    out["promises"]["read"] = "the latest write (linearizable); serializable reads may be stale";
-  }
   return out;
 }
 

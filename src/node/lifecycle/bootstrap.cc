@@ -168,7 +168,7 @@ void ClusterBootstrap::adopt(const model::Configuration& members) {
 void refuse_disk(NodeContext& node, const std::string& text) {
   node.fatal(
       base::Error{base::ErrorCode::identity_mismatch,
-                  text + ": a wiped or replaced disk is a new member; run 'ostraka member remove' "
+                  text + ": a wiped or replaced disk is a new member; run 'ostraka node remove' "
                          "for this name, then start with --join and a new, empty --data-dir"});
 }
 

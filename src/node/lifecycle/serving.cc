@@ -226,7 +226,7 @@ void Serving::on_stopped(model::ShardId /*shard*/, const base::Error& reason) {
   // The next leader will not know what this disk has lost, so the node must not rejoin by itself.
   // Blocking is harmless here, because the process is about to exit.
   const std::string why = fmt::format(
-      "{}; run 'ostraka member remove {}' and start with --join and a new, empty --data-dir",
+      "{}; run 'ostraka node remove {}' and start with --join and a new, empty --data-dir",
       reason.context, node_.origin.name);
   if (const base::Status disabled = wal::disable_data_directory(node_.environment.files, why);
       !disabled.has_value()) {

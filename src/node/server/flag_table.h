@@ -33,7 +33,14 @@ struct FlagRow {
   std::string_view alias = {};
 };
 
-// In the order of --help.
+struct FlagSection {
+  const char* title;
+  std::span<const FlagRow> rows;
+};
+
+// In the order of --help. The first section has the flags that most nodes need.
+[[nodiscard]] std::span<const FlagSection> flag_sections();
+// The rows of all sections.
 [[nodiscard]] std::span<const FlagRow> flag_rows();
 // The help text, with {engines} and {default_engine} filled in.
 [[nodiscard]] std::string help_of(const FlagRow& row);

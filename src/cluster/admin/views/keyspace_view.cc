@@ -158,8 +158,7 @@ Json view_of_guarantees(const model::KeyspaceRecord& keyspace, int voters) {
             {"session", session_guarantee(as_it_is)},
             {"loss", promises.loss},
             {"outage", promises.outage}};
-  if (keyspace.api == model::KeyspaceApi::etcd) {  // it has neither READONLY nor sessions
-    view["read"] = "the latest write (linearizable); serializable reads may be stale";
+  if (keyspace.api == model::KeyspaceApi::etcd) {
     view.erase("session");
   }
   return view;

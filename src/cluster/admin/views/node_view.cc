@@ -105,7 +105,8 @@ Json view_of_nodes(const std::vector<model::Member>& members, const model::Direc
              {"leads", held.leads},
              {"operations", std::llround(held.operations)},
              {"draining", node.draining},
-             {"labels", node.labels},
+             {"reachable", node.alive},
+{"labels", node.labels},
              {"irreplaceable", held.irreplaceable}};
     if (!held.too_full.empty()) {
       row["no_room"] =

@@ -11,121 +11,128 @@ namespace ostraka::admin {
 namespace {
 
 constexpr const char* kReturnsLatest =
-    "the latest answered write (linearizable); after READONLY what is older, within its bound";
+    "A read returns the latest acknowledged write (linearizable). After READONLY, reads can be "
+    "stale, within their bound.";
 constexpr const char* kFailover =
-    "once its lease has run out and databases 0 to 15, which need a majority of their voters for "
-    "it, have recorded the change";
-constexpr const char* kNoHeir = "; the shards that it served alone, until it is back";
+    "That takes the rest of the lease, and needs a majority of the meta shard's voters.";
+constexpr const char* kNoSuccessor = "A shard that only this node served waits until it returns.";
 
-// A count with its noun in singular or plural.
 std::string describe_replica_count(int replicas) {
-  return fmt::format("{} {}", replicas, replicas == 1 ? "copy" : "copies");
+  return fmt::format("{} {}", replicas, replicas == 1 ? "replica" : "replicas");
+}
+
+std::string acknowledged_by(int needed, int replicas) {
+  return fmt::format("A write is acknowledged when {} of {} {} it on disk.", needed,
+                     describe_replica_count(replicas), needed == 1 ? "has" : "have");
 }
 
 std::string nothing_lost_with(int replicas) {
-  return fmt::format("nothing, while at most {} of a key {} lost", describe_replica_count(replicas),
-                     replicas == 1 ? "is" : "are");
+  return fmt::format("No acknowledged write is lost if at most {} of a key {} lost.",
+                     describe_replica_count(replicas), replicas == 1 ? "is" : "are");
 }
 
-Guarantees promises_of_consensus(int replicas) {
+Guarantees guarantees_of_consensus(int replicas) {
   if (replicas == 1) {
-    return {.write = "the only copy has it on disk",
+    return {.write = "A write is acknowledged when the only replica has it on disk.",
             .read = kReturnsLatest,
-            .loss = "all keys of its shards, if its disk is lost",
-            .outage = "its shards, until it is back"};
+            .loss = "If a node loses its disk, all keys of its shards are lost.",
+            .outage = "If a node fails, its shards are unavailable until it returns."};
   }
   const int majority = replicas / 2 + 1;
-  return {.write = fmt::format("{} of {} copies have it on disk", majority, replicas),
+  return {.write = acknowledged_by(majority, replicas),
           .read = kReturnsLatest,
           .loss = nothing_lost_with(std::max(replicas - majority, 1)),
-          .outage = fmt::format("the shards that it led, for one election time-out; a shard with "
-                                "fewer than {} copies, until they are back",
+          .outage = fmt::format("If a node fails, the shards that it led pause for one election "
+                                "timeout. A shard is unavailable while fewer than {} replicas are up.",
                                 majority)};
 }
 
-Guarantees promises_of_backups(int replicas, const model::Replication& chosen) {
+Guarantees guarantees_of_backups(int replicas, const model::Replication& chosen) {
   const int backups = replicas - 1;
   const int waited_for =
       chosen.synchronous == 0 ? backups : std::min<int>(chosen.synchronous, backups);
   const std::string write = fmt::format(
-      "the primary and {} have it on disk",
+      "A write is acknowledged when the primary and {} have it on disk.",
       backups == 1 ? "its backup"
-                   : fmt::format("{} of its {} backups, named beforehand,", waited_for, backups));
+                   : fmt::format("{} of its {} backups, chosen in advance,", waited_for, backups));
   const std::string failover =
-      fmt::format("the shards whose primary it was: a backup takes over {}", kFailover);
+      fmt::format("If a primary fails, its shard pauses until a backup takes over. {}", kFailover);
   switch (chosen.mode) {
     case model::BackupMode::protection:
       return {.write = write,
               .read = kReturnsLatest,
               .loss = nothing_lost_with(waited_for),
-              .outage = fmt::format("{}; a shard with fewer than {}, until it has them again",
+              .outage = fmt::format("{} A shard is unavailable while fewer than {} are up.",
                                     failover, describe_replica_count(waited_for + 1))};
     case model::BackupMode::availability:
-      return {.write = write + "; fewer, down to the primary alone, while backups are away",
+      return {.write = write + " While backups are down, the primary alone is enough.",
               .read = kReturnsLatest,
               .loss = nothing_lost_with(waited_for) +
-                      "; what a primary answered alone, if its disk is lost before a backup has "
-                      "caught up",
-              .outage = fmt::format("{}; a primary waits {} ms for backups, then goes on alone{}",
-                                    failover, chosen.alone_after_ms, kNoHeir)};
+                      " Writes that a primary acknowledged alone are lost if it loses its disk "
+                      "before a backup has caught up.",
+              .outage = fmt::format("{} If a backup fails, writes pause for {} ms. {}", failover,
+                                    chosen.alone_after_ms, kNoSuccessor)};
     case model::BackupMode::performance:
       break;
   }
-  return {.write = "the primary has it on disk",
-          .read = "the latest answered write, but for those that a takeover has lost",
-          .loss = "the last writes of its primaries, which no backup had yet",
-          .outage = fmt::format("{}; reads, until a lost backup is left out{}", failover, kNoHeir)};
+  return {.write = "A write is acknowledged when the primary has it on disk.",
+          .read = "A read returns the latest acknowledged write, unless a failover has lost it.",
+          .loss = "If a primary fails, its last writes are lost unless a backup has received them.",
+          .outage = fmt::format("{} If a backup fails, reads pause until it is excluded. {}",
+                                failover, kNoSuccessor)};
 }
 
-Guarantees promises_of_chain(int replicas) {
-  return {.write = fmt::format("all {} copies have it on disk, from the head to the tail; fewer, "
-                               "down to the head alone, while the chain is closed",
+Guarantees guarantees_of_chain(int replicas) {
+  return {.write = fmt::format("A write is acknowledged when all {} replicas have it on disk. While "
+                               "replicas are down, the chain is shorter, down to the head alone.",
                                replicas),
           .read = kReturnsLatest,
           .loss = nothing_lost_with(replicas - 1) +
-                  "; what a shorter chain answered, if all its disks are lost before another copy "
-                  "has caught up",
-          .outage = fmt::format("the shards of which it had a copy: the chain closes {}{}",
-                                kFailover, kNoHeir)};
+                  " Writes that a shorter chain acknowledged are lost if all its disks are lost "
+                  "before another replica has caught up.",
+          .outage = fmt::format(
+              "If a node fails, its shards pause until their chains exclude it. {} {}", kFailover,
+              kNoSuccessor)};
 }
 
-Guarantees promises_of_quorums(int replicas, const model::Replication& chosen) {
+Guarantees guarantees_of_quorums(int replicas, const model::Replication& chosen) {
   const int reads = chosen.read_quorum;
   const int writes = chosen.write_quorum;
   const std::string overlap =
       reads + writes > replicas
-          ? fmt::format(
-                "every write that was answered before it began, or a later one, since R + W > N "
-                "({} + {} > {}), unless a fallback replica took the write or answered the read for "
-                "a "
-                "copy that was away: then an older value, or none; not linearizable",
-                reads, writes, replicas)
-          : fmt::format(
-                "an older value than an answered write, also the client's own, since R + W <= N "
-                "({} + {} <= {}); the replicas converge later",
-                reads, writes, replicas);
+          ? fmt::format("A read sees every write that was acknowledged before it began, because "
+                        "R + W > N ({} + {} > {}). It can miss a write if a fallback replica served "
+                        "either request. Reads are not linearizable.",
+                        reads, writes, replicas)
+          : fmt::format("A read can miss an acknowledged write, even the client's own, because "
+                        "R + W <= N ({} + {} <= {}). The replicas converge later.",
+                        reads, writes, replicas);
   const char* const conflicts =
       chosen.conflicts == model::ConflictRule::siblings
-          ? "concurrent writes are all kept, as siblings"
-          : "of concurrent writes the one with the latest time stays, and the others are lost";
-  const int spare = replicas - (reads > writes ? reads : writes);
-  return {.write = fmt::format("{} of {} {} it on disk", writes, describe_replica_count(replicas),
-                               writes == 1 ? "has" : "have"),
-          .read = fmt::format("{}; {}", overlap, conflicts),
-          .loss = writes == 1 ? "the writes that only it had, if its disk is lost"
+          ? "Concurrent writes are all kept, as siblings."
+          : "Concurrent writes are lost, except the one with the latest timestamp.";
+  const int spare = replicas - std::max(reads, writes);
+  return {.write = acknowledged_by(writes, replicas),
+          .read = fmt::format("{} {}", overlap, conflicts),
+          .loss = writes == 1 ? "If a node loses its disk, the writes that only it had are lost."
                               : nothing_lost_with(writes - 1),
-          .outage = spare < 0 ? "all reads or writes already, until there are more nodes"
-                    : spare == 0
-                        ? "reads or writes of its keys, unless another node stands in"
-                        : fmt::format("nothing, while at most {} of a key {} away",
-                                      describe_replica_count(spare), spare == 1 ? "is" : "are")};
+          .outage = spare < 0 ? "All reads or all writes fail until the cluster has more nodes."
+                    : spare == 0 ? "If a node fails, reads or writes of its keys fail, unless a "
+                                   "fallback replica serves them."
+                                 : fmt::format("A key stays available while at most {} {} down.",
+                                               describe_replica_count(spare), spare == 1 ? "is" : "are")};
 }
 
-Guarantees with_other_sites(Guarantees local, const model::Sites& sites) {
-  if (sites.is_multi_leader()) {
-    local.write += " at this site; other sites get it later";
-    local.read = "the latest write at this site, merged with what has arrived from other sites";
-    local.loss += "; the writes that no other site has yet, if this whole site is lost";
+// Adds what depends on the protocol and on other sites.
+Guarantees as_served_to_clients(Guarantees local, const model::KeyspaceRecord& keyspace) {
+  if (keyspace.api == model::KeyspaceApi::etcd) {
+    local.read = "A read returns the latest write (linearizable). Serializable reads can be stale.";
+  }
+  if (keyspace.sites.is_multi_leader()) {
+    local.write += " Other sites receive it later.";
+    local.read = "A read returns the latest write at this site, merged with the writes that have "
+                 "arrived from other sites.";
+    local.loss += " If this whole site is lost, so are the writes that no other site has received.";
   }
   return local;
 }
@@ -189,42 +196,41 @@ std::vector<std::string> weakened_guarantees(const model::KeyspaceRecord& before
 
 std::string session_guarantee(const model::KeyspaceRecord& keyspace) {
   const model::Replication& chosen = keyspace.replication;
-  const std::string promise =
-      "its own writes, nothing older than it has seen, and no write of a session without what "
-      "that one had written or seen before";
+  const std::string guarantee =
+      "A session reads its own writes, and nothing older than it has seen. If it sees another "
+      "session's write, it also sees what that session had written or read before.";
   if (chosen.kind == model::ReplicationKind::leaderless) {
     const int majority = keyspace.replicas / 2 + 1;
     return fmt::format(
-        "{}; for that its reads wait for {} and its writes for {} of {}, without fallback "
-        "replicas, or "
-        "fail",
-        promise, std::max<int>(majority, chosen.read_quorum),
+        "{} Its reads wait for {} and its writes for {} of {}, and use no fallback replicas.",
+        guarantee, std::max<int>(majority, chosen.read_quorum),
         std::max<int>(majority, chosen.write_quorum), describe_replica_count(keyspace.replicas));
   }
   const bool may_lose = chosen.kind == model::ReplicationKind::primary_backup &&
                         chosen.mode == model::BackupMode::performance;
-  return promise + ", also after READONLY" + (may_lose ? "; but not what a takeover has lost" : "");
+  return guarantee + " This also holds after READONLY" +
+         (may_lose ? ", but not for writes that a failover has lost." : ".");
 }
 
 Guarantees guarantees_of(const model::KeyspaceRecord& keyspace) {
   switch (keyspace.replication.kind) {
     case model::ReplicationKind::primary_backup:
-      return promises_of_backups(keyspace.replicas, keyspace.replication);
+      return guarantees_of_backups(keyspace.replicas, keyspace.replication);
     case model::ReplicationKind::chain:
-      return promises_of_chain(keyspace.replicas);
+      return guarantees_of_chain(keyspace.replicas);
     case model::ReplicationKind::leaderless:
-      return promises_of_quorums(keyspace.replicas, keyspace.replication);
+      return guarantees_of_quorums(keyspace.replicas, keyspace.replication);
     case model::ReplicationKind::consensus:
       break;
   }
   const auto voters = static_cast<int>(model::voter_count_of(keyspace));
-  Guarantees promises = promises_of_consensus(voters);
+  Guarantees guarantees = guarantees_of_consensus(voters);
   if (2 * keyspace.replicas < voters) {
-    promises.loss += ", while the store keeps its objects";
-    promises.outage =
-        "the shards that it led, until another node has loaded their checkpoints from the store";
+    guarantees.loss += " This requires that the store keeps its objects.";
+    guarantees.outage =
+        "If a node fails, the shards that it led pause until another node has loaded their " "checkpoints from the store.";
   }
-  return with_other_sites(std::move(promises), keyspace.sites);
+  return as_served_to_clients(std::move(guarantees), keyspace);
 }
 
 Guarantees guarantees_of(const model::KeyspaceRecord& keyspace, int voters) {
@@ -236,11 +242,11 @@ Guarantees guarantees_of(const model::KeyspaceRecord& keyspace, int voters) {
   as_it_is.replicas = static_cast<std::uint8_t>(voters);
   // A single replica gives the same guarantees under every log-based replication kind.
   const bool has_log = model::descriptor_of(keyspace.replication).has_shards;
-  Guarantees promises = has_log && voters <= 1
-                            ? with_other_sites(promises_of_consensus(1), keyspace.sites)
+  Guarantees guarantees = has_log && voters <= 1
+                            ? as_served_to_clients(guarantees_of_consensus(1), keyspace)
                             : guarantees_of(as_it_is);
-  promises.write += fmt::format(" ({} wanted)", model::voter_count_of(keyspace));
-  return promises;
+  guarantees.write += fmt::format(" The keyspace should have {} replicas.", model::voter_count_of(keyspace));
+  return guarantees;
 }
 
 }  // namespace ostraka::admin

@@ -126,12 +126,12 @@ TEST(ReplicationGuarantees, FollowFromTheNumbers) {
     return guarantees_of(record_replicated_by(kind, more));
   };
   EXPECT_THAT(of("consensus", R"(,"replicas":5)").write, HasSubstr("3 of 5"));
-  EXPECT_THAT(of("consensus", R"(,"replicas":5)").loss, HasSubstr("at most 2 copies"));
+  EXPECT_THAT(of("consensus", R"(,"replicas":5)").loss, HasSubstr("at most 2 replicas"));
   EXPECT_THAT(of("consensus", R"(,"replicas":1)").loss, HasSubstr("all keys"));
   EXPECT_THAT(of("primary-backup", R"(,"replicas":4,"sync":1)").write, HasSubstr("1 of its 3"));
   EXPECT_THAT(of("primary-backup", R"(,"mode":"performance")").loss, HasSubstr("last writes"));
   EXPECT_THAT(of("leaderless", "").read, HasSubstr("R + W > N (2 + 2 > 3)"));
-  EXPECT_THAT(of("leaderless", R"(,"read_quorum":1)").read, HasSubstr("an older value"));
+  EXPECT_THAT(of("leaderless", R"(,"read_quorum":1)").read, HasSubstr("can miss an acknowledged write"));
   EXPECT_THAT(of("leaderless", R"(,"write_quorum":1)").loss, HasSubstr("only it had"));
 }
 
@@ -140,9 +140,9 @@ TEST(ReplicationGuarantees, ToSessionsSayWhatTheyCostAndWhereTheyEnd) {
     return session_guarantee(record_replicated_by(kind, more));
   };
   EXPECT_THAT(of("leaderless", R"(,"replicas":5,"read_quorum":1,"write_quorum":4)"),
-              HasSubstr("reads wait for 3 and its writes for 4 of 5 copies"));
-  EXPECT_THAT(of("primary-backup", R"(,"mode":"performance")"), HasSubstr("takeover has lost"));
-  EXPECT_THAT(of("chain", ""), ::testing::EndsWith("also after READONLY"));
+              HasSubstr("reads wait for 3 and its writes for 4 of 5 replicas"));
+  EXPECT_THAT(of("primary-backup", R"(,"mode":"performance")"), HasSubstr("failover has lost"));
+  EXPECT_THAT(of("chain", ""), ::testing::EndsWith("also holds after READONLY."));
 }
 
 TEST(ReplicationGuarantees, AreThoseOfTheShardWithTheFewestVoters) {
@@ -163,10 +163,10 @@ TEST(ReplicationGuarantees, AreThoseOfTheShardWithTheFewestVoters) {
     const NameOfNode name_of = [](model::NodeId) { return std::string("n"); };
     return view_of(keyspace, directory, {}, cluster_info, name_of)["promises"].dump();
   };
-  EXPECT_THAT(shown("consensus", {3, 3}), HasSubstr(R"("2 of 3 copies have it on disk")"));
-  EXPECT_THAT(shown("consensus", {3, 1, 3}), HasSubstr("the only copy has it on disk (3 wanted)"));
-  EXPECT_THAT(shown("consensus", {2}), HasSubstr("2 of 2 copies have it on disk (3 wanted)"));
-  EXPECT_THAT(shown("consensus", {2}), HasSubstr("at most 1 copy"));
+  EXPECT_THAT(shown("consensus", {3, 3}), HasSubstr(R"(2 of 3 replicas have it on disk.")"));
+  EXPECT_THAT(shown("consensus", {3, 1, 3}), HasSubstr("the only replica has it on disk. The keyspace should have 3"));
+  EXPECT_THAT(shown("consensus", {2}), HasSubstr("2 of 2 replicas have it on disk. The keyspace should have 3"));
+  EXPECT_THAT(shown("consensus", {2}), HasSubstr("at most 1 replica"));
   for (const char* kind : {"consensus", "primary-backup", "chain"}) {
     EXPECT_THAT(shown(kind, {1}), HasSubstr("all keys of its shards")) << kind;
   }
@@ -184,16 +184,16 @@ TEST(ReplicationGuarantees, WeakerGuaranteesAreNamed) {
   const char* const backup = "primary-backup";
   const char* const available = R"(,"mode":"availability")";
   const char* const fast = R"(,"mode":"performance")";
-  const std::string one_copy = "a write is acknowledged with 1 copy instead of 2";
+  const std::string one_copy = "a write is acknowledged with 1 replica instead of 2";
   const std::string alone =
-      "while replicas are down, a write can be acknowledged with 1 copy instead of 2";
+      "while replicas are down, a write can be acknowledged with 1 replica instead of 2";
   const std::string stale = "a read can miss an acknowledged write, because R + W <= N";
   const std::vector<Weakening> cases{
       {"consensus", "", "chain", "", {alone}},
       {"consensus", "", backup, "", {}},
       {"consensus", "", backup, available, {alone}},
       {"consensus", "", "consensus", R"(,"replicas":1)", {one_copy}},
-      {"chain", "", "consensus", "", {"a write is acknowledged with 2 copies instead of 3"}},
+      {"chain", "", "consensus", "", {"a write is acknowledged with 2 replicas instead of 3"}},
       {"chain", R"(,"replicas":2)", backup, available, {}},
       {backup, "", backup, available, {alone}},
       {backup, available, backup, "", {}},

@@ -36,13 +36,13 @@ class ClusterService final : public Service {
         unimplemented("to add a member, start it with `ostraka server --join`")));
     methods.push_back(method<etcd::MemberRemoveRequest, etcd::MemberRemoveResponse>(
         "/etcdserverpb.Cluster/MemberRemove", "/v3/cluster/member/remove",
-        unimplemented("to remove a member, use `ostraka member remove`")));
+        unimplemented("to remove a member, use `ostraka node remove`")));
     methods.push_back(method<etcd::MemberUpdateRequest, etcd::MemberUpdateResponse>(
         "/etcdserverpb.Cluster/MemberUpdate", "/v3/cluster/member/update",
         unimplemented("a member's addresses are settings of `ostraka server`")));
     methods.push_back(method<etcd::MemberPromoteRequest, etcd::MemberPromoteResponse>(
         "/etcdserverpb.Cluster/MemberPromote", "/v3/cluster/member/promote",
-        unimplemented("to promote a member, use `ostraka member promote`")));
+        unimplemented("to promote a member, use `ostraka node promote`")));
   }
 
  private:

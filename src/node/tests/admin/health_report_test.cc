@@ -76,7 +76,7 @@ TEST_F(KeyspaceShow, SaysThatFallbackReplicasMayAnswerARead) {
 TEST_F(KeyspaceShow, CountsOnlyTheReplicasThatTheNodesCanHold) {
   begin(3, R"(,"replicas":5,"read_quorum":3,"write_quorum":3)");
   const std::string text = shown(0);
-  EXPECT_THAT(text, HasSubstr("3 of 3 copies have it on disk (5 wanted)"));
+  EXPECT_THAT(text, HasSubstr("3 of 3 replicas have it on disk. The keyspace should have 5"));
   EXPECT_THAT(text, HasSubstr("(3 + 3 > 3)"));
   EXPECT_THAT(text, Not(::testing::ContainsRegex("of 5 (copies|replicas)")));
 }

@@ -55,9 +55,9 @@ TEST_F(KeyspacesTest, ADryRunComparesTheGuaranteesAndChangesNothing) {
     return post(0, "keyspace/show", R"({"name":")" + name + R"("})");
   };
   const std::string fewer = dry_run(R"("name":"orders","replicas":1,"maxmemory":1000000)");
-  EXPECT_TRUE(says(fewer, "2 of 3 copies have it on disk")) << fewer;
-  EXPECT_TRUE(says(fewer, "the only copy has it on disk"));
-  EXPECT_TRUE(says(fewer, R"("weakens":["a write is acknowledged with 1 copy instead of 2"])"));
+  EXPECT_TRUE(says(fewer, "2 of 3 replicas have it on disk")) << fewer;
+  EXPECT_TRUE(says(fewer, "the only replica has it on disk"));
+  EXPECT_TRUE(says(fewer, R"("weakens":["a write is acknowledged with 1 replica instead of 2"])"));
   EXPECT_TRUE(says(fewer, R"("needs_confirmation":false)"));
   EXPECT_TRUE(says(show("orders"), R"("replicas":3)"));
   EXPECT_FALSE(says(show("orders"), "maxmemory"));

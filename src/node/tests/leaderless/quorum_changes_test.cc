@@ -37,7 +37,7 @@ TEST_F(QuorumChanges, TheReadQuorumFallsOnlyAfterEveryOwnerHasTheOlderWrites) {
   const std::string answer = alter(R"("read_quorum":1,"write_quorum":3)");
   EXPECT_THAT(answer, HasSubstr(R"("replication_in_force":false)"));
   EXPECT_THAT(answer, HasSubstr(R"("total":3,"in_force":{"read_quorum":2,"write_quorum":2})"));
-  EXPECT_THAT(shown(), HasSubstr("2 of 3 copies have it on disk"));
+  EXPECT_THAT(shown(), HasSubstr("2 of 3 replicas have it on disk"));
   EXPECT_THAT(say(0, "SET more v"), HasSubstr("NOQUORUM")) << "the write quorum rises first";
 
   fabric_.heal_all();
@@ -79,7 +79,7 @@ TEST_F(QuorumChanges, ALowerWriteQuorumRestoresTheServiceWhileAnOwnerIsDown) {
   lose_power(2);
   ASSERT_TRUE(run_until([this] { return shown().contains("n3 does not answer"); }));
   ASSERT_THAT(say(0, "SET k v"), HasSubstr("NOQUORUM"));
-  EXPECT_THAT(alter(R"("write_quorum":2)"), HasSubstr("with 2 copies instead of 3"));
+  EXPECT_THAT(alter(R"("write_quorum":2)"), HasSubstr("with 2 replicas instead of 3"));
   EXPECT_THAT(alter(R"("write_quorum":2,"confirm":true)"),
               HasSubstr(R"("replication_in_force":true)"));
   EXPECT_EQ(say(0, "SET k v"), "OK");

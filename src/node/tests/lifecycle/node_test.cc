@@ -131,7 +131,7 @@ TEST_F(NodeTest, AWipedVoterIsRefusedAndCanReturnAsANewMember) {
   start(victim);
   ASSERT_TRUE(run_until([&] { return machines_[victim]->fatal.has_value(); }));
   EXPECT_EQ(machines_[victim]->fatal->code, base::ErrorCode::identity_mismatch);
-  EXPECT_NE(machines_[victim]->fatal->context.find("member remove"), std::string::npos);
+  EXPECT_NE(machines_[victim]->fatal->context.find("node remove"), std::string::npos);
   EXPECT_EQ(replica(victim), nullptr) << "it never followed, voted or led";
 }
 

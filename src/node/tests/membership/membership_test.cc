@@ -142,7 +142,7 @@ TEST_F(MembershipTest, AHealthyVoterStaysWhileTheOthersWouldBeTooFew) {
   machines_[(leading + 1) % 3]->crash();
   for (const std::string& name : {healthy, machines_[leading]->name}) {
     const std::string answer = post(leading, "member/remove", "{\"name\":\"" + name + "\"}");
-    expect_refused(answer, "ostraka member remove " + down);
+    expect_refused(answer, "ostraka node remove " + down);
   }
   expect_refused(post(leading, "leader/transfer", "{\"to\":\"" + down + "\"}"),
                  "'" + down + "' does not answer");
