@@ -99,12 +99,13 @@ ostraka_edges(routing/changes 4a base model port codec routing/router)
 ostraka_edges(routing/leaderless 4a base model port codec protocol/core protocol/ring protocol/swim
               replication/peer routing/router)
 ostraka_edges(gateway/auth 4a base)
+ostraka_edges(gateway/admission 4a base model port)
 ostraka_edges(gateway/memory 4a base port)
-ostraka_edges(gateway/grpc 4a base port codec gateway/memory)
+ostraka_edges(gateway/grpc 4a base port codec gateway/memory gateway/admission)
 ostraka_edges(gateway/etcd 4b base model port codec codec/etcd routing/router gateway/grpc
-              gateway/memory)
+              gateway/memory gateway/admission)
 ostraka_edges(gateway/resp 4b base model port codec codec/rdb codec/etcd routing/router storage/kv
-              gateway/auth gateway/memory routing/changes)
+              gateway/auth gateway/memory routing/changes gateway/admission)
 ostraka_edges(gateway/http 4b base model port codec routing/router gateway/memory)
 
 # Layer 5: cluster management, administration, composition
@@ -120,7 +121,7 @@ ostraka_edges(cluster/multi_leader 5a base model port codec storage/crdt routing
 ostraka_edges(cluster/admin 5a base cluster codec gateway/http gateway/memory gateway/resp
               routing/leaderless model replication/peer cluster/placement port replication/replica
               routing/router replication/replica_store routing/changes cluster/standby
-              cluster/multi_leader gateway/auth storage/tables)
+              cluster/multi_leader gateway/auth storage/tables gateway/admission)
 ostraka_edges(cluster/web_console 5a base model port codec gateway/http gateway/resp
               cluster cluster/admin)
 ostraka_edges(node 5a cluster/web_console base model protocol/core protocol/quorum port
@@ -128,7 +129,8 @@ ostraka_edges(node 5a cluster/web_console base model protocol/core protocol/quor
               storage/versioned storage/kv replication/replica replication/replica_store
               routing/router gateway/memory gateway/resp gateway/http routing/leaderless routing/txn
               cluster cluster/admin codec/etcd gateway/grpc gateway/etcd routing/changes
-              cluster/standby cluster/multi_leader gateway/auth storage/tables cluster/link)
+              cluster/standby cluster/multi_leader gateway/auth storage/tables cluster/link
+              gateway/admission)
 ostraka_edges(lab/core 5b base)
 ostraka_edges(lab/testing 5b base)
 ostraka_edges(sim 5b base model protocol/core protocol/quorum port protocol/raft

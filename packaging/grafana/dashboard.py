@@ -33,6 +33,7 @@ class Panel:
 
 
 NODE = "{{instance}}"
+KEYSPACE = "{{keyspace}}"
 PER_SECOND = "[$__rate_interval]"
 
 
@@ -88,6 +89,21 @@ ROWS: dict[str, list[Panel]] = {
         Panel("Client memory", "At 100 %, the longest idle connection is closed",
               "percentunit", {NODE: "ostraka_client_memory_bytes@ / "
                               "ostraka_client_memory_limit_bytes@"}),
+    ],
+    "Keyspaces": [
+        Panel("Findings", "As in 'ostraka status'", "none",
+              {"{{kind}} {{subject}}": "max by (kind, subject) (ostraka_health_findings@)"}),
+        Panel("Commands by keyspace", "Redis commands and etcd calls per second", "ops",
+              {KEYSPACE: rate_of("ostraka_keyspace_commands_total", "keyspace")}),
+        Panel("CPU by keyspace", "Cores of the main event loops", "none",
+              {KEYSPACE: rate_of("ostraka_keyspace_cpu_seconds_total", "keyspace")}),
+        Panel("p99 by keyspace", "Without the wait for admission", "s",
+              {KEYSPACE: "histogram_quantile(0.99, "
+                         f"{rate_of('ostraka_keyspace_command_seconds_bucket', 'le, keyspace')})"}),
+        Panel("Errors by keyspace", "Per second, by Redis prefix or gRPC code", "ops",
+              {KEYSPACE + " {{code}}": rate_of("ostraka_keyspace_errors_total", "keyspace, code")}),
+        Panel("Throttling", "Waits per second for a limit, or for a share of a busy node", "ops",
+              {KEYSPACE: rate_of("ostraka_keyspace_throttled_total", "keyspace")}),
     ],
     "Replication": [
         Panel("Leader", "Leader of the meta shard", "none", {NODE: "ostraka_raft_leader@"}),

@@ -1,5 +1,6 @@
 # Prometheus alert rules for Ostraka. Each cluster needs its own scrape job, whose name begins with
 # "ostraka". `runbook` is the entry of the manual that says what to do.
+# Most rules report the findings of `ostraka status`. The others watch trends and past events.
 groups:
   - name: ostraka
     rules:
@@ -12,7 +13,7 @@ groups:
           runbook: docs/guides/troubleshooting.md#node-down
 
       - alert: OstrakaNoLeader
-        expr: ostraka_leader_known == 0
+        expr: ostraka_health_findings{kind=~"no_quorum|no_leader"}
         for: 1m
         labels: {severity: critical}
         annotations:
@@ -20,7 +21,7 @@ groups:
           runbook: docs/guides/troubleshooting.md#no-leader
 
       - alert: OstrakaShardsWithoutLeader
-        expr: max by (job) (ostraka_shards_without_leader) > 0
+        expr: max by (job, kind, subject) (ostraka_health_findings{kind="keyspace_unavailable"})
         for: 2m
         labels: {severity: critical}
         annotations:
@@ -28,7 +29,7 @@ groups:
           runbook: docs/guides/troubleshooting.md#shards-without-a-leader
 
       - alert: OstrakaShardsUnderReplicated
-        expr: max by (job) (ostraka_shards_under_replicated) > 0
+        expr: max by (job, kind, subject) (ostraka_health_findings{kind="under_replicated"})
         for: 15m
         labels: {severity: warning}
         annotations:
@@ -36,7 +37,7 @@ groups:
           runbook: docs/guides/troubleshooting.md#under-replicated-shards
 
       - alert: OstrakaShardsShortOfBackups
-        expr: max by (job) (ostraka_shards_short_of_backups) > 0
+        expr: max by (job, kind, subject) (ostraka_health_findings{kind="short_of_backups"})
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -51,7 +52,7 @@ groups:
           runbook: docs/guides/troubleshooting.md#lost-writes
 
       - alert: OstrakaDiskFull
-        expr: ostraka_disk_full == 1
+        expr: ostraka_health_findings{kind="disk_full"}
         for: 1m
         labels: {severity: critical}
         annotations:
@@ -67,7 +68,7 @@ groups:
           runbook: docs/guides/troubleshooting.md#disk-filling-up
 
       - alert: OstrakaDiskSlow
-        expr: ostraka_disk_slow == 1
+        expr: ostraka_health_findings{kind="disk_slow"}
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -75,21 +76,21 @@ groups:
           runbook: docs/guides/troubleshooting.md#disk-slow
 
       - alert: OstrakaDataDamaged
-        expr: ostraka_data_damaged == 1 or increase(ostraka_scrub_damages_total[1h]) > 0
+        expr: ostraka_health_findings{kind="data_damaged"} or increase(ostraka_scrub_damages_total[1h]) > 0
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} has found damaged data"
           runbook: docs/guides/troubleshooting.md#data-damaged
 
       - alert: OstrakaReplicasDiffer
-        expr: ostraka_replicas_diverged > 0 or ostraka_replicas_disputed > 0
+        expr: ostraka_health_findings{kind="replicas_differ"}
         labels: {severity: critical}
         annotations:
           summary: "Replicas on {{ $labels.instance }} differ from the other replicas"
           runbook: docs/guides/troubleshooting.md#replicas-differ
 
       - alert: OstrakaReplicaRetained
-        expr: ostraka_replicas_kept > 0
+        expr: ostraka_health_findings{kind="replica_retained"}
         for: 15m
         labels: {severity: warning}
         annotations:
@@ -97,7 +98,7 @@ groups:
           runbook: docs/guides/troubleshooting.md#replica-retained
 
       - alert: OstrakaClockWrong
-        expr: ostraka_clock_fenced == 1
+        expr: ostraka_health_findings{kind="clock_wrong"}
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -105,7 +106,7 @@ groups:
           runbook: docs/guides/troubleshooting.md#clock-wrong
 
       - alert: OstrakaCertificateExpiring
-        expr: ostraka_tls_certificate_end_seconds - time() < 30 * 86400
+        expr: ostraka_health_findings{kind="certificate_expiring"}
         labels: {severity: warning}
         annotations:
           summary: "The certificate of {{ $labels.instance }} expires within 30 days"
@@ -128,7 +129,7 @@ groups:
           runbook: docs/guides/troubleshooting.md#event-loop-saturated
 
       - alert: OstrakaStandbyFailing
-        expr: ostraka_standby_error == 1
+        expr: max by (job, kind, subject) (ostraka_health_findings{kind="standby_failing"})
         for: 5m
         labels: {severity: critical}
         annotations:
@@ -136,7 +137,7 @@ groups:
           runbook: docs/guides/troubleshooting.md#standby-failing
 
       - alert: OstrakaStandbyLagging
-        expr: ostraka_standby_lag_seconds > 60
+        expr: max by (job, kind, subject) (ostraka_health_findings{kind="standby_lagging"})
         for: 10m
         labels: {severity: warning}
         annotations:
@@ -144,7 +145,7 @@ groups:
           runbook: docs/guides/troubleshooting.md#standby-lagging
 
       - alert: OstrakaSiteLagging
-        expr: ostraka_site_lag_seconds > 60
+        expr: max by (job, kind, subject) (ostraka_health_findings{kind="site_failing"})
         for: 10m
         labels: {severity: warning}
         annotations:
@@ -152,7 +153,7 @@ groups:
           runbook: docs/guides/troubleshooting.md#site-lagging
 
       - alert: OstrakaAntiEntropyStalled
-        expr: ostraka_leaderless_unrepaired_seconds > 600
+        expr: ostraka_health_findings{kind="repair_stalled"}
         for: 10m
         labels: {severity: warning}
         annotations:
@@ -160,7 +161,7 @@ groups:
           runbook: docs/guides/troubleshooting.md#anti-entropy-stalled
 
       - alert: OstrakaBackupTooOld
-        expr: time() - max by (job) (ostraka_backup_last_timestamp_seconds) > 2 * max by (job) (ostraka_backup_interval_seconds) + 3600
+        expr: max by (job, kind, subject) (ostraka_health_findings{kind="backup_too_old"})
         for: 10m
         labels: {severity: warning}
         annotations:
@@ -168,7 +169,7 @@ groups:
           runbook: docs/guides/troubleshooting.md#backup-too-old
 
       - alert: OstrakaBackupsFailing
-        expr: increase(ostraka_backup_scheduled_failures_total[15m]) > 0 and increase(ostraka_backup_scheduled_total[15m]) == 0
+        expr: ostraka_health_findings{kind="backups_failing"}
         for: 30m
         labels: {severity: warning}
         annotations:
@@ -176,7 +177,7 @@ groups:
           runbook: docs/guides/troubleshooting.md#backups-failing
 
       - alert: OstrakaStoreDown
-        expr: ostraka_store_up == 0
+        expr: ostraka_health_findings{kind="store_unavailable"}
         for: 2m
         labels: {severity: critical}
         annotations:
@@ -190,3 +191,11 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has found a missing or damaged table"
           runbook: docs/guides/troubleshooting.md#damaged-table
+
+      # Every finding that has no rule above. It keeps the finding's severity.
+      - alert: OstrakaUnhealthy
+        expr: max by (job, kind, subject, severity) (ostraka_health_findings{severity!="info", kind!~"no_quorum|no_leader|keyspace_unavailable|under_replicated|short_of_backups|disk_full|disk_slow|replicas_differ|replica_retained|clock_wrong|certificate_expiring|standby_failing|standby_lagging|site_failing|repair_stalled|backup_too_old|backups_failing|store_unavailable|data_damaged"})
+        for: 2m
+        annotations:
+          summary: "{{ $labels.job }} reports {{ $labels.kind }} {{ $labels.subject }}"
+          runbook: docs/guides/troubleshooting.md#other-findings

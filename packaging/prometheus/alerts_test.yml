@@ -23,16 +23,16 @@ tests:
   - name: OstrakaNoLeader
     interval: 1m
     input_series:
-      - series: 'ostraka_leader_known{job="ostraka-other", instance="healthy"}'
+      - series: 'ostraka_health_findings{job="ostraka", instance="healthy", kind="placement"}'
         values: 1+0x40
-      - series: 'ostraka_leader_known{job="ostraka", instance="broken"}'
-        values: 0+0x40
+      - series: 'ostraka_health_findings{job="ostraka", instance="broken", kind="no_quorum"}'
+        values: 1+0x40
     alert_rule_test:
       - {eval_time: 0m, alertname: OstrakaNoLeader}
-      - eval_time: 7m
+      - eval_time: 2m
         alertname: OstrakaNoLeader
         exp_alerts:
-          - exp_labels: {severity: critical, job: ostraka, instance: broken}
+          - exp_labels: {severity: critical, job: ostraka, instance: broken, kind: no_quorum}
             exp_annotations:
               summary: broken knows no leader of the meta shard
               runbook: docs/guides/troubleshooting.md#no-leader
@@ -40,16 +40,16 @@ tests:
   - name: OstrakaShardsWithoutLeader
     interval: 1m
     input_series:
-      - series: 'ostraka_shards_without_leader{job="ostraka-other", instance="healthy"}'
-        values: 0+0x40
-      - series: 'ostraka_shards_without_leader{job="ostraka", instance="broken"}'
-        values: 2+0x40
+      - series: 'ostraka_health_findings{job="ostraka", instance="healthy", kind="placement"}'
+        values: 1+0x40
+      - series: 'ostraka_health_findings{job="ostraka", instance="broken", kind="keyspace_unavailable"}'
+        values: 1+0x40
     alert_rule_test:
       - {eval_time: 1m, alertname: OstrakaShardsWithoutLeader}
-      - eval_time: 8m
+      - eval_time: 3m
         alertname: OstrakaShardsWithoutLeader
         exp_alerts:
-          - exp_labels: {severity: critical, job: ostraka}
+          - exp_labels: {severity: critical, job: ostraka, kind: keyspace_unavailable}
             exp_annotations:
               summary: Shards of ostraka have no leader
               runbook: docs/guides/troubleshooting.md#shards-without-a-leader
@@ -57,16 +57,16 @@ tests:
   - name: OstrakaShardsUnderReplicated
     interval: 1m
     input_series:
-      - series: 'ostraka_shards_under_replicated{job="ostraka-other", instance="healthy"}'
-        values: 0+0x40
-      - series: 'ostraka_shards_under_replicated{job="ostraka", instance="broken"}'
-        values: 2+0x40
+      - series: 'ostraka_health_findings{job="ostraka", instance="healthy", kind="placement"}'
+        values: 1+0x40
+      - series: 'ostraka_health_findings{job="ostraka", instance="broken", kind="under_replicated"}'
+        values: 1+0x40
     alert_rule_test:
       - {eval_time: 14m, alertname: OstrakaShardsUnderReplicated}
-      - eval_time: 21m
+      - eval_time: 16m
         alertname: OstrakaShardsUnderReplicated
         exp_alerts:
-          - exp_labels: {severity: warning, job: ostraka}
+          - exp_labels: {severity: warning, job: ostraka, kind: under_replicated}
             exp_annotations:
               summary: Shards of ostraka have too few replicas
               runbook: docs/guides/troubleshooting.md#under-replicated-shards
@@ -74,16 +74,16 @@ tests:
   - name: OstrakaShardsShortOfBackups
     interval: 1m
     input_series:
-      - series: 'ostraka_shards_short_of_backups{job="ostraka-other", instance="healthy"}'
-        values: 0+0x40
-      - series: 'ostraka_shards_short_of_backups{job="ostraka", instance="broken"}'
+      - series: 'ostraka_health_findings{job="ostraka", instance="healthy", kind="placement"}'
+        values: 1+0x40
+      - series: 'ostraka_health_findings{job="ostraka", instance="broken", kind="short_of_backups"}'
         values: 1+0x40
     alert_rule_test:
       - {eval_time: 4m, alertname: OstrakaShardsShortOfBackups}
-      - eval_time: 11m
+      - eval_time: 6m
         alertname: OstrakaShardsShortOfBackups
         exp_alerts:
-          - exp_labels: {severity: warning, job: ostraka}
+          - exp_labels: {severity: warning, job: ostraka, kind: short_of_backups}
             exp_annotations:
               summary: Shards of ostraka have too few in-sync backups
               runbook: docs/guides/troubleshooting.md#shards-short-of-backups
@@ -107,16 +107,16 @@ tests:
   - name: OstrakaDiskFull
     interval: 1m
     input_series:
-      - series: 'ostraka_disk_full{job="ostraka-other", instance="healthy"}'
-        values: 0+0x40
-      - series: 'ostraka_disk_full{job="ostraka", instance="broken"}'
+      - series: 'ostraka_health_findings{job="ostraka", instance="healthy", kind="placement"}'
+        values: 1+0x40
+      - series: 'ostraka_health_findings{job="ostraka", instance="broken", kind="disk_full"}'
         values: 1+0x40
     alert_rule_test:
       - {eval_time: 0m, alertname: OstrakaDiskFull}
-      - eval_time: 7m
+      - eval_time: 2m
         alertname: OstrakaDiskFull
         exp_alerts:
-          - exp_labels: {severity: critical, job: ostraka, instance: broken}
+          - exp_labels: {severity: critical, job: ostraka, instance: broken, kind: disk_full}
             exp_annotations:
               summary: The disk of broken is full
               runbook: docs/guides/troubleshooting.md#disk-full
@@ -141,32 +141,32 @@ tests:
   - name: OstrakaDiskSlow
     interval: 1m
     input_series:
-      - series: 'ostraka_disk_slow{job="ostraka-other", instance="healthy"}'
-        values: 0+0x40
-      - series: 'ostraka_disk_slow{job="ostraka", instance="broken"}'
+      - series: 'ostraka_health_findings{job="ostraka", instance="healthy", kind="placement"}'
+        values: 1+0x40
+      - series: 'ostraka_health_findings{job="ostraka", instance="broken", kind="disk_slow"}'
         values: 1+0x40
     alert_rule_test:
       - {eval_time: 4m, alertname: OstrakaDiskSlow}
-      - eval_time: 11m
+      - eval_time: 6m
         alertname: OstrakaDiskSlow
         exp_alerts:
-          - exp_labels: {severity: warning, job: ostraka, instance: broken}
+          - exp_labels: {severity: warning, job: ostraka, instance: broken, kind: disk_slow}
             exp_annotations:
               summary: The disk of broken is too slow for it to lead
               runbook: docs/guides/troubleshooting.md#disk-slow
 
-  - name: OstrakaDataDamaged by ostraka_data_damaged
+  - name: OstrakaDataDamaged
     interval: 1m
     input_series:
-      - series: 'ostraka_data_damaged{job="ostraka-other", instance="healthy"}'
-        values: 0+0x40
-      - series: 'ostraka_data_damaged{job="ostraka", instance="broken"}'
+      - series: 'ostraka_health_findings{job="ostraka", instance="healthy", kind="placement"}'
+        values: 1+0x40
+      - series: 'ostraka_health_findings{job="ostraka", instance="broken", kind="data_damaged"}'
         values: 1+0x40
     alert_rule_test:
-      - eval_time: 6m
+      - eval_time: 1m
         alertname: OstrakaDataDamaged
         exp_alerts:
-          - exp_labels: {severity: critical, job: ostraka, instance: broken}
+          - exp_labels: {severity: critical, job: ostraka, instance: broken, kind: data_damaged}
             exp_annotations:
               summary: broken has found damaged data
               runbook: docs/guides/troubleshooting.md#data-damaged
@@ -187,34 +187,18 @@ tests:
               summary: broken has found damaged data
               runbook: docs/guides/troubleshooting.md#data-damaged
 
-  - name: OstrakaReplicasDiffer by ostraka_replicas_diverged
+  - name: OstrakaReplicasDiffer
     interval: 1m
     input_series:
-      - series: 'ostraka_replicas_diverged{job="ostraka-other", instance="healthy"}'
-        values: 0+0x40
-      - series: 'ostraka_replicas_diverged{job="ostraka", instance="broken"}'
+      - series: 'ostraka_health_findings{job="ostraka", instance="healthy", kind="placement"}'
+        values: 1+0x40
+      - series: 'ostraka_health_findings{job="ostraka", instance="broken", kind="replicas_differ"}'
         values: 1+0x40
     alert_rule_test:
-      - eval_time: 6m
+      - eval_time: 1m
         alertname: OstrakaReplicasDiffer
         exp_alerts:
-          - exp_labels: {severity: critical, job: ostraka, instance: broken}
-            exp_annotations:
-              summary: Replicas on broken differ from the other replicas
-              runbook: docs/guides/troubleshooting.md#replicas-differ
-
-  - name: OstrakaReplicasDiffer by ostraka_replicas_disputed
-    interval: 1m
-    input_series:
-      - series: 'ostraka_replicas_disputed{job="ostraka-other", instance="healthy"}'
-        values: 0+0x40
-      - series: 'ostraka_replicas_disputed{job="ostraka", instance="broken"}'
-        values: 1+0x40
-    alert_rule_test:
-      - eval_time: 6m
-        alertname: OstrakaReplicasDiffer
-        exp_alerts:
-          - exp_labels: {severity: critical, job: ostraka, instance: broken}
+          - exp_labels: {severity: critical, job: ostraka, instance: broken, kind: replicas_differ}
             exp_annotations:
               summary: Replicas on broken differ from the other replicas
               runbook: docs/guides/troubleshooting.md#replicas-differ
@@ -222,16 +206,16 @@ tests:
   - name: OstrakaReplicaRetained
     interval: 1m
     input_series:
-      - series: 'ostraka_replicas_kept{job="ostraka-other", instance="healthy"}'
-        values: 0+0x40
-      - series: 'ostraka_replicas_kept{job="ostraka", instance="broken"}'
+      - series: 'ostraka_health_findings{job="ostraka", instance="healthy", kind="placement"}'
+        values: 1+0x40
+      - series: 'ostraka_health_findings{job="ostraka", instance="broken", kind="replica_retained"}'
         values: 1+0x40
     alert_rule_test:
       - {eval_time: 14m, alertname: OstrakaReplicaRetained}
-      - eval_time: 21m
+      - eval_time: 16m
         alertname: OstrakaReplicaRetained
         exp_alerts:
-          - exp_labels: {severity: warning, job: ostraka, instance: broken}
+          - exp_labels: {severity: warning, job: ostraka, instance: broken, kind: replica_retained}
             exp_annotations:
               summary: broken retains what may be the last replica of a shard
               runbook: docs/guides/troubleshooting.md#replica-retained
@@ -239,16 +223,16 @@ tests:
   - name: OstrakaClockWrong
     interval: 1m
     input_series:
-      - series: 'ostraka_clock_fenced{job="ostraka-other", instance="healthy"}'
-        values: 0+0x40
-      - series: 'ostraka_clock_fenced{job="ostraka", instance="broken"}'
+      - series: 'ostraka_health_findings{job="ostraka", instance="healthy", kind="placement"}'
+        values: 1+0x40
+      - series: 'ostraka_health_findings{job="ostraka", instance="broken", kind="clock_wrong"}'
         values: 1+0x40
     alert_rule_test:
       - {eval_time: 4m, alertname: OstrakaClockWrong}
-      - eval_time: 11m
+      - eval_time: 6m
         alertname: OstrakaClockWrong
         exp_alerts:
-          - exp_labels: {severity: warning, job: ostraka, instance: broken}
+          - exp_labels: {severity: warning, job: ostraka, instance: broken, kind: clock_wrong}
             exp_annotations:
               summary: The clock of broken differs from the majority
               runbook: docs/guides/troubleshooting.md#clock-wrong
@@ -256,15 +240,15 @@ tests:
   - name: OstrakaCertificateExpiring
     interval: 1m
     input_series:
-      - series: 'ostraka_tls_certificate_end_seconds{job="ostraka-other", instance="healthy"}'
-        values: 2700000+0x40
-      - series: 'ostraka_tls_certificate_end_seconds{job="ostraka", instance="broken"}'
-        values: 2500000+0x40
+      - series: 'ostraka_health_findings{job="ostraka", instance="healthy", kind="placement"}'
+        values: 1+0x40
+      - series: 'ostraka_health_findings{job="ostraka", instance="broken", kind="certificate_expiring"}'
+        values: 1+0x40
     alert_rule_test:
-      - eval_time: 6m
+      - eval_time: 1m
         alertname: OstrakaCertificateExpiring
         exp_alerts:
-          - exp_labels: {severity: warning, job: ostraka, instance: broken}
+          - exp_labels: {severity: warning, job: ostraka, instance: broken, kind: certificate_expiring}
             exp_annotations:
               summary: The certificate of broken expires within 30 days
               runbook: docs/guides/troubleshooting.md#certificate-expiring
@@ -306,16 +290,16 @@ tests:
   - name: OstrakaStandbyFailing
     interval: 1m
     input_series:
-      - series: 'ostraka_standby_error{job="ostraka-other", instance="healthy"}'
-        values: 0+0x40
-      - series: 'ostraka_standby_error{job="ostraka", instance="broken"}'
+      - series: 'ostraka_health_findings{job="ostraka", instance="healthy", kind="placement"}'
+        values: 1+0x40
+      - series: 'ostraka_health_findings{job="ostraka", instance="broken", kind="standby_failing"}'
         values: 1+0x40
     alert_rule_test:
       - {eval_time: 4m, alertname: OstrakaStandbyFailing}
-      - eval_time: 11m
+      - eval_time: 6m
         alertname: OstrakaStandbyFailing
         exp_alerts:
-          - exp_labels: {severity: critical, job: ostraka, instance: broken}
+          - exp_labels: {severity: critical, job: ostraka, kind: standby_failing}
             exp_annotations:
               summary: Standby replication of ostraka reports an error
               runbook: docs/guides/troubleshooting.md#standby-failing
@@ -323,16 +307,16 @@ tests:
   - name: OstrakaStandbyLagging
     interval: 1m
     input_series:
-      - series: 'ostraka_standby_lag_seconds{job="ostraka-other", instance="healthy"}'
-        values: 5+0x40
-      - series: 'ostraka_standby_lag_seconds{job="ostraka", instance="broken"}'
-        values: 90+0x40
+      - series: 'ostraka_health_findings{job="ostraka", instance="healthy", kind="placement"}'
+        values: 1+0x40
+      - series: 'ostraka_health_findings{job="ostraka", instance="broken", kind="standby_lagging"}'
+        values: 1+0x40
     alert_rule_test:
       - {eval_time: 9m, alertname: OstrakaStandbyLagging}
-      - eval_time: 16m
+      - eval_time: 11m
         alertname: OstrakaStandbyLagging
         exp_alerts:
-          - exp_labels: {severity: warning, job: ostraka, instance: broken}
+          - exp_labels: {severity: warning, job: ostraka, kind: standby_lagging}
             exp_annotations:
               summary: The standby of ostraka is over a minute behind
               runbook: docs/guides/troubleshooting.md#standby-lagging
@@ -340,16 +324,16 @@ tests:
   - name: OstrakaSiteLagging
     interval: 1m
     input_series:
-      - series: 'ostraka_site_lag_seconds{job="ostraka-other", instance="healthy"}'
-        values: 5+0x40
-      - series: 'ostraka_site_lag_seconds{job="ostraka", instance="broken"}'
-        values: 90+0x40
+      - series: 'ostraka_health_findings{job="ostraka", instance="healthy", kind="placement"}'
+        values: 1+0x40
+      - series: 'ostraka_health_findings{job="ostraka", instance="broken", kind="site_failing"}'
+        values: 1+0x40
     alert_rule_test:
       - {eval_time: 9m, alertname: OstrakaSiteLagging}
-      - eval_time: 16m
+      - eval_time: 11m
         alertname: OstrakaSiteLagging
         exp_alerts:
-          - exp_labels: {severity: warning, job: ostraka, instance: broken}
+          - exp_labels: {severity: warning, job: ostraka, kind: site_failing}
             exp_annotations:
               summary: A keyspace of ostraka is over a minute behind another site
               runbook: docs/guides/troubleshooting.md#site-lagging
@@ -357,16 +341,16 @@ tests:
   - name: OstrakaAntiEntropyStalled
     interval: 1m
     input_series:
-      - series: 'ostraka_leaderless_unrepaired_seconds{job="ostraka-other", instance="healthy"}'
-        values: 5+0x40
-      - series: 'ostraka_leaderless_unrepaired_seconds{job="ostraka", instance="broken"}'
-        values: 900+0x40
+      - series: 'ostraka_health_findings{job="ostraka", instance="healthy", kind="placement"}'
+        values: 1+0x40
+      - series: 'ostraka_health_findings{job="ostraka", instance="broken", kind="repair_stalled"}'
+        values: 1+0x40
     alert_rule_test:
       - {eval_time: 9m, alertname: OstrakaAntiEntropyStalled}
-      - eval_time: 16m
+      - eval_time: 11m
         alertname: OstrakaAntiEntropyStalled
         exp_alerts:
-          - exp_labels: {severity: warning, job: ostraka, instance: broken}
+          - exp_labels: {severity: warning, job: ostraka, instance: broken, kind: repair_stalled}
             exp_annotations:
               summary: A leaderless keyspace on broken is not being repaired
               runbook: docs/guides/troubleshooting.md#anti-entropy-stalled
@@ -374,20 +358,16 @@ tests:
   - name: OstrakaBackupTooOld
     interval: 1m
     input_series:
-      - series: 'ostraka_backup_last_timestamp_seconds{job="ostraka-other", instance="healthy"}'
-        values: 0+60x100
-      - series: 'ostraka_backup_interval_seconds{job="ostraka-other", instance="healthy"}'
-        values: 600+0x100
-      - series: 'ostraka_backup_last_timestamp_seconds{job="ostraka", instance="broken"}'
-        values: 0+0x100
-      - series: 'ostraka_backup_interval_seconds{job="ostraka", instance="broken"}'
-        values: 600+0x100
+      - series: 'ostraka_health_findings{job="ostraka", instance="healthy", kind="placement"}'
+        values: 1+0x40
+      - series: 'ostraka_health_findings{job="ostraka", instance="broken", kind="backup_too_old"}'
+        values: 1+0x40
     alert_rule_test:
-      - {eval_time: 85m, alertname: OstrakaBackupTooOld}
-      - eval_time: 97m
+      - {eval_time: 9m, alertname: OstrakaBackupTooOld}
+      - eval_time: 11m
         alertname: OstrakaBackupTooOld
         exp_alerts:
-          - exp_labels: {severity: warning, job: ostraka}
+          - exp_labels: {severity: warning, job: ostraka, kind: backup_too_old}
             exp_annotations:
               summary: The last backup of ostraka is too old
               runbook: docs/guides/troubleshooting.md#backup-too-old
@@ -395,20 +375,16 @@ tests:
   - name: OstrakaBackupsFailing
     interval: 1m
     input_series:
-      - series: 'ostraka_backup_scheduled_failures_total{job="ostraka", instance="healthy"}'
-        values: 0+1x50
-      - series: 'ostraka_backup_scheduled_total{job="ostraka", instance="healthy"}'
-        values: 0+1x50
-      - series: 'ostraka_backup_scheduled_failures_total{job="ostraka", instance="broken"}'
-        values: 0+1x50
-      - series: 'ostraka_backup_scheduled_total{job="ostraka", instance="broken"}'
-        values: 3+0x50
+      - series: 'ostraka_health_findings{job="ostraka", instance="healthy", kind="placement"}'
+        values: 1+0x40
+      - series: 'ostraka_health_findings{job="ostraka", instance="broken", kind="backups_failing"}'
+        values: 1+0x40
     alert_rule_test:
-      - {eval_time: 25m, alertname: OstrakaBackupsFailing}
-      - eval_time: 45m
+      - {eval_time: 29m, alertname: OstrakaBackupsFailing}
+      - eval_time: 31m
         alertname: OstrakaBackupsFailing
         exp_alerts:
-          - exp_labels: {severity: warning, job: ostraka, instance: broken}
+          - exp_labels: {severity: warning, job: ostraka, instance: broken, kind: backups_failing}
             exp_annotations:
               summary: The scheduled backups of broken keep failing
               runbook: docs/guides/troubleshooting.md#backups-failing
@@ -416,16 +392,16 @@ tests:
   - name: OstrakaStoreDown
     interval: 1m
     input_series:
-      - series: 'ostraka_store_up{job="ostraka", instance="healthy"}'
-        values: 1+0x5
-      - series: 'ostraka_store_up{job="ostraka", instance="broken"}'
-        values: 0+0x5
+      - series: 'ostraka_health_findings{job="ostraka", instance="healthy", kind="placement"}'
+        values: 1+0x40
+      - series: 'ostraka_health_findings{job="ostraka", instance="broken", kind="store_unavailable"}'
+        values: 1+0x40
     alert_rule_test:
       - {eval_time: 1m, alertname: OstrakaStoreDown}
       - eval_time: 3m
         alertname: OstrakaStoreDown
         exp_alerts:
-          - exp_labels: {severity: critical, job: ostraka, instance: broken}
+          - exp_labels: {severity: critical, job: ostraka, instance: broken, kind: store_unavailable}
             exp_annotations:
               summary: broken cannot use an object store
               runbook: docs/guides/troubleshooting.md#object-store-down
@@ -446,3 +422,22 @@ tests:
             exp_annotations:
               summary: broken has found a missing or damaged table
               runbook: docs/guides/troubleshooting.md#damaged-table
+
+  - name: OstrakaUnhealthy
+    interval: 1m
+    input_series:
+      - series: 'ostraka_health_findings{job="ostraka", kind="placement", severity="info"}'
+        values: 1+0x5
+      - series: 'ostraka_health_findings{job="ostraka", kind="disk_full", severity="critical"}'
+        values: 1+0x5
+      - series: 'ostraka_health_findings{job="ostraka", kind="keyspace_full", severity="critical", subject="jobs"}'
+        values: 1+0x5
+    alert_rule_test:
+      - {eval_time: 1m, alertname: OstrakaUnhealthy}
+      - eval_time: 3m
+        alertname: OstrakaUnhealthy
+        exp_alerts:
+          - exp_labels: {severity: critical, job: ostraka, kind: keyspace_full, subject: jobs}
+            exp_annotations:
+              summary: ostraka reports keyspace_full jobs
+              runbook: docs/guides/troubleshooting.md#other-findings

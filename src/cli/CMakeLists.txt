@@ -10,6 +10,7 @@ ostraka_module(
     data/bench_command.cc
     admin/change_preview.cc
     admin/cluster_commands.cc
+    admin/cluster_reports.cc
     commands.cc
     help/completion_command.cc
     data/key_commands.cc
@@ -113,6 +114,8 @@ ostraka_module(
     demo/demo_load.h
     demo/demo_shards.h
     admin/change_preview.h
+    admin/cluster_reports.h
+    help/sections.h
     admin/keyspace_alter.h
     admin/keyspace_flags.h
     admin/keyspace_report.h

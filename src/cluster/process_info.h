@@ -2,8 +2,11 @@
 #pragma once
 
 #include "base/metrics_text.h"
+#include "base/time.h"
 
 #include <cstdint>
+#include <optional>
+#include <string>
 
 namespace ostraka::cluster {
 
@@ -20,6 +23,13 @@ struct ProcessUsage {
   std::uint64_t threads = 0;
 };
 
+// What only the program knows about the protections that the operator has configured.
+struct ProcessHealth {
+  std::optional<base::WallTime> certificate_expires_at = {};
+  std::optional<base::Duration> backup_interval = {};
+  std::string backup_error = {};  // of the last scheduled backup; empty after a success
+};
+
 class ProcessInfo {
  public:
   ProcessInfo() = default;
@@ -30,6 +40,7 @@ class ProcessInfo {
   // Samples at least memory and CPU time. May skip open files, which are slow to count with many
   // clients.
   [[nodiscard]] virtual ProcessUsage sample_load() { return sample(); }
+  [[nodiscard]] virtual ProcessHealth health() { return {}; }
   // Appends the event loop metrics to /metrics (docs/reference/metrics.md).
   virtual void append_metrics(base::MetricsText& out) { static_cast<void>(out); }
 };

@@ -107,6 +107,8 @@ inline constexpr ClusterVersion kClusterVersionStoreCheckpoints{6};
 inline constexpr ClusterVersion kClusterVersionStoreEncryption{6};
 // Replicas may be log-only.
 inline constexpr ClusterVersion kClusterVersionLogReplicas{6};
+// Keyspaces may have limits and a priority.
+inline constexpr ClusterVersion kClusterVersionKeyspaceLimits{6};
 // The highest version that this binary supports. Version 2 introduced the entry that raises the
 // version, larger entries and frames, and shards. Versions 3 to 6 introduced the features above.
 inline constexpr ClusterVersion kClusterVersionNewest{6};

@@ -78,6 +78,24 @@ enum class KeyspaceApi : std::uint8_t {
   etcd = 1,  // one consensus shard with revisions, leases and watches (docs/etcd.md)
 };
 
+// The values are stored; never reuse one.
+enum class Priority : std::uint8_t { normal = 0, low = 1, high = 2 };
+
+// A keyspace's share of an overloaded node is proportional to this.
+[[nodiscard]] constexpr double weight_of(Priority priority) {
+  return priority == Priority::low ? 1 : priority == Priority::normal ? 4 : 16;
+}
+
+// 0 means no limit. Needs cluster version 6.
+struct KeyspaceLimits {
+  std::uint64_t operations = 0;   // per second and node
+  std::uint64_t bandwidth = 0;    // bytes of requests and replies, per second and node
+  std::uint64_t connections = 0;  // per node
+  std::uint64_t size = 0;         // bytes on disk of one replica of all keys
+  Priority priority = Priority::normal;
+  friend bool operator==(const KeyspaceLimits&, const KeyspaceLimits&) = default;
+};
+
 struct KeyspaceRecord {
   KeyspaceId id;
   std::string name;            // unique display name
@@ -111,6 +129,7 @@ struct KeyspaceRecord {
   // Log-only voters in addition to `replicas`, in zones that get no other replica. The only entry
   // may instead be kAnyZone.
   ZoneCounts log_replicas = {};
+  KeyspaceLimits limits = {};
   friend bool operator==(const KeyspaceRecord&, const KeyspaceRecord&) = default;
 };
 

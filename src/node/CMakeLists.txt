@@ -28,6 +28,8 @@ ostraka_module(
     peers/peer_monitor.cc
     lifecycle/redundancy_wait.cc
     lifecycle/reporting.cc
+    monitoring/findings.cc
+    monitoring/node_monitor.cc
     lifecycle/seed_answers.cc
     lifecycle/serving.cc
     redis/sentinel_monitor.cc
@@ -84,6 +86,8 @@ ostraka_module(
     peers/peer_monitor.h
     lifecycle/redundancy_wait.h
     lifecycle/reporting.h
+    monitoring/findings.h
+    monitoring/node_monitor.h
     lifecycle/seed_answers.h
     lifecycle/serving.h
     redis/sentinel_monitor.h
@@ -149,6 +153,7 @@ ostraka_module(
     tests/admin/change_stream_settings_test.cc
     tests/redis/change_streams_test.cc
     tests/lifecycle/rollback_test.cc
+    tests/admin/health_findings_test.cc
     tests/admin/health_report_test.cc
     tests/txn/mvcc_retention_test.cc
     tests/admin/keyspace_changes_test.cc
@@ -194,6 +199,7 @@ ostraka_module(
     tests/txn/interactive_transactions_test.cc
     peers/peer_monitor_test.cc
     tests/redis/grouped_pipelines_test.cc
+    tests/redis/keyspace_limits_test.cc
     tests/redis/pipeline_order_test.cc
     tests/placement/replica_placement_test.cc
     tests/replication/read_spread_test.cc
@@ -241,7 +247,7 @@ ostraka_module(
        routing/router gateway/memory gateway/resp gateway/http routing/leaderless routing/txn
        cluster cluster/admin codec/etcd gateway/grpc gateway/etcd routing/changes cluster/standby
        cluster/multi_leader gateway/auth storage/tables
-       cluster/link
+       cluster/link gateway/admission
   EXTERNAL fmt::fmt nlohmann_json::nlohmann_json
   TEST_DEPS storage/backup platform/sim_ports platform/engine_memory platform/lua platform/http2
             platform/relay

@@ -12,6 +12,7 @@
 #include "base/time.h"
 #include "cluster/admin/status/node_status.h"
 #include "gateway/memory/client_memory.h"
+#include "gateway/resp/server.h"
 #include "model/ids.h"
 #include "node/node.h"
 #include "port/script.h"
@@ -20,6 +21,7 @@
 
 #include <functional>
 #include <string>
+#include <vector>
 
 namespace ostraka::node {
 
@@ -69,6 +71,9 @@ class FrontEnd {
 
   virtual void add_addresses(Addresses& addresses) const = 0;
   virtual void add_facts(admin::NodeFacts& facts) const = 0;
+  [[nodiscard]] virtual std::vector<gateway::resp::SlowCommandRecord> slow_commands() const {
+    return {};
+  }
   // For metrics that are not rendered from the facts.
   virtual void append_metrics(base::MetricsText& /*out*/) const {}
   // The memory budget of its clients, which the HTTP server shares. Null if it has none.

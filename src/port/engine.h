@@ -5,9 +5,9 @@
 // to the same point, the checkpoint. After a crash the engine holds exactly the state of some
 // completed flush. Keys are ordered bytewise.
 //
-// Threads: any reactor of the node may read, write and take snapshots. The other methods belong to
-// the main reactor, and the epoch changes only while the others are stopped. Methods marked
-// "blocking" run inside Executor::run_blocking jobs.
+// Threads: any reactor of the node may read, write, take snapshots and estimate sizes. The other
+// methods belong to the main reactor, and the epoch changes only while the others are stopped.
+// Methods marked "blocking" run inside Executor::run_blocking jobs.
 #pragma once
 
 #include "base/bytes.h"
@@ -215,6 +215,9 @@ class Engine {
   [[nodiscard]] virtual EngineStats stats() = 0;
   // Estimates the size of a range on disk without reading it. Unflushed data may be left out.
   [[nodiscard]] virtual std::uint64_t approximate_bytes(const FamilyRange& /*range*/) { return 0; }
+  // Starts a step of compaction that lets approximate_bytes() reflect the range's deletes. It may
+  // take several calls, some seconds apart.
+  virtual void reclaim(const FamilyRange& /*range*/) {}
   // Increases when the engine reopens after a background error. Unflushed data is then lost, so the
   // owner must reload and replay its shards before it reads. Batches, snapshots and iterators of an
   // earlier epoch return io_error.

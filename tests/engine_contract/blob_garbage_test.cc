@@ -75,6 +75,68 @@ TEST_F(BlobGarbageTest, OldVersionsLieBesideTheTablesToo) {
   EXPECT_GE(files(".blob").first, kValueBytes);
 }
 
+class RangeSizeTest : public BlobGarbageTest {
+ protected:
+  // Writes 40 keys with this prefix, or deletes them.
+  void flush_keys(const std::string& prefix, std::size_t value_bytes) {
+    const auto batch = engine_->new_batch();
+    for (int i = 0; i < 40; ++i) {
+      const std::string key = prefix + std::to_string(i);
+      if (value_bytes == 0) {
+        batch->remove(port::Family::data, key);
+        // RocksDB compacts a table by itself if most of its entries are deletes.
+        batch->put(port::Family::data, "y" + key, "v");
+        batch->put(port::Family::data, "z" + key, "v");
+      } else {
+        batch->put(port::Family::data, key, std::string(value_bytes, 'v'));
+      }
+    }
+    ASSERT_TRUE(engine_->write(*batch).has_value());
+    engine_->flush([](const base::Status& status) { EXPECT_TRUE(status.has_value()); });
+    settle();
+  }
+  void settle() {
+    executor_.run();
+    env_.settle();
+  }
+  static port::FamilyRange range_of(const std::string& prefix) {
+    return {.family = port::Family::data, .lower = prefix, .upper = prefix + "~"};
+  }
+  std::uint64_t size_of(const std::string& prefix) {
+    static_cast<void>(engine_->approximate_bytes(range_of(prefix)));  // notices new tables
+    settle();
+    return engine_->approximate_bytes(range_of(prefix));
+  }
+};
+
+TEST_F(RangeSizeTest, LargeValuesCountOnlyInTheirOwnRange) {
+  flush_keys("keyspace:a", 1000);
+  flush_keys("keyspace:b", kValueBytes);
+  for (const bool is_reopened : {false, true}) {
+    if (is_reopened) {
+      engine_.reset();
+      engine_ = open_rocks(env_, executor_, options_);
+    }
+    EXPECT_LT(size_of("keyspace:a"), kValueBytes);
+    EXPECT_EQ(size_of("keyspace:b") / kValueBytes, 40U);
+  }
+}
+
+TEST_F(RangeSizeTest, FallsAfterDeletesWithoutFurtherWrites) {
+  flush_keys("a", kValueBytes);
+  flush_keys("a", kValueBytes);
+  for (int i = 0; i < 3; ++i) {  // an idle engine compacts level 0
+    executor_.advance(options_.idle_interval);
+    settle();
+  }
+  ASSERT_EQ(size_of("a") / kValueBytes, 40U);
+  flush_keys("a", 0);
+  ASSERT_GE(size_of("a"), 40 * kValueBytes);
+  engine_->reclaim(range_of("a"));
+  settle();
+  EXPECT_LT(size_of("a"), kValueBytes);
+}
+
 TEST_F(BlobGarbageTest, TakesNoMoreThanAboutTheData) {
   constexpr int kRounds = 80;
   for (int round = 0; round < kRounds; ++round) {

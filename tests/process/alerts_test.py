@@ -8,7 +8,6 @@ import subprocess
 
 from harness import HANG_SECONDS, Cluster, skip, wait_until
 from program import tool
-from standbys import addresses, follow
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 FOLDER = ROOT / "packaging" / "prometheus"
@@ -16,11 +15,12 @@ GUIDE = "docs/guides/troubleshooting.md"
 
 
 def read_rules():
-    """The expression and the link of each alert."""
+    """The expression, the link and the severity of each alert."""
     blocks = (FOLDER / "alerts.yml").read_text().split("- alert: ")[1:]
     assert blocks
-    return {block.split()[0]: [re.search(rf"^ +{field}: (.+)$", block, re.MULTILINE)[1]
-                               for field in ("expr", "runbook")] for block in blocks}
+    patterns = r"expr: (.+)", r"runbook: (.+)", r"severity: (\w+)|\Z"
+    return {block.split()[0]: [re.search(pattern, block)[1] for pattern in patterns]
+            for block in blocks}
 
 
 def check_links(rules):
@@ -29,44 +29,44 @@ def check_links(rules):
                for text in sections}
     tests = (FOLDER / "alerts_test.yml").read_text()
     tested = re.findall(r"alertname: (\w+)\n +exp_alerts:", tests)
-    for name, (_, link) in rules.items():
+    for name, (_, link, _) in rules.items():
         assert f"`{name}`" in entries.get(link, ""), f"{link} is not the entry for {name}"
         assert name in tested, f"no rule test makes {name} fire"
 
 
-def insist(cluster, *words):
-    def is_done():
-        done = tool(cluster.nodes[0], *words)
-        print(done.stderr, end="", flush=True)
-        return done.returncode == 0 or "already" in done.stderr
-    wait_until(is_done, " ".join(words))
+def check_findings(rules):
+    """Each kind of finding is in the manual with its severity, and has exactly one rule."""
+    source = (ROOT / "src/cluster/admin/reports/health.cc").read_text()
+    kinds = dict(re.findall(r'\{"(\w+)", (critical|warning|info),', source))
+    manual = (ROOT / "docs/guides/monitoring.md").read_text()
+    rows = re.findall(r"^\| (`.*`) \| (critical|warning|info) \|", manual, re.MULTILINE)
+    assert kinds == {kind: severity for names, severity in rows
+                     for kind in re.findall(r"\w+", names)}
+    named = []
+    for expression, _, severity in rules.values():
+        for kind in "|".join(re.findall(r'kind=~?"(.*?)"', expression)).split("|"):
+            if kind:
+                assert severity == kinds[kind], kind
+                named.append(kind)
+    excluded = re.search(r'kind!~"(.*?)"', rules["OstrakaUnhealthy"][0])[1]
+    assert sorted(named) == sorted(excluded.split("|"))
 
 
 def check_metrics(rules):
-    """Some metrics exist only with a standby, another site, a leaderless keyspace, a store or
-    backups."""
-    missing = {name for expression, _ in rules.values()
+    """Some metrics exist only with a store, or while a node is down."""
+    missing = {name for expression, _, _ in rules.values()
                for name in re.findall(r"ostraka_\w+", expression)}
-    with Cluster(1) as primary, Cluster(1) as standby, Cluster(1) as eu, Cluster(1) as us:
-        nodes = [cluster.nodes[0] for cluster in (primary, standby, eu, us)]
-        primary.nodes[0].flags += ["--backup-dir", f"{primary.folder}/b", "--backup-every", "1h"]
-        for node in nodes:
-            node.start()
-        for node in nodes:
-            wait_until(lambda node=node: node.status()["cluster_version"] >= 5, "version 5")
-        follow(standby, primary)
-        for site, name, other in ((eu, "us", us), (us, "eu", eu)):
-            insist(site, "site", "add", name, addresses(other))
-            insist(site, "keyspace", "create", "carts", "--db", "20", "--shards", "1",
-                   "--replication", "multi-leader", "--sites", "eu,us")
-        insist(eu, "keyspace", "create", "likes", "--db", "21", "--replication", "leaderless",
-               "--replicas", "1")
-        insist(eu, "store", "add", "cold", f"file://{eu.folder}")
+    with Cluster(3) as cluster:
+        cluster.start_all()
+        node = cluster.nodes[0]
+        wait_until(lambda: node.status()["cluster_version"] >= 5, "version 5")
+        wait_until(lambda: tool(node, "store", "add", "cold",
+                                f"file://{cluster.folder}").returncode == 0, "a store is added")
+        cluster.nodes[2].kill()
 
         def has_seen_all():
-            for node in nodes:
-                missing.difference_update(
-                    re.findall(r"^(\w+)[ {]", node.get("/metrics")[1], re.MULTILINE))
+            missing.difference_update(
+                re.findall(r"^(\w+)[ {]", node.get("/metrics")[1], re.MULTILINE))
             return not missing
         try:
             wait_until(has_seen_all, "every metric of the rules is exported")
@@ -78,6 +78,7 @@ def check_metrics(rules):
 def main():
     rules = read_rules()
     check_links(rules)
+    check_findings(rules)
     check_metrics(rules)
     if shutil.which("promtool") is None:
         skip("links and metrics passed, but promtool is not installed")

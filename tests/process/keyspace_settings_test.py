@@ -22,7 +22,8 @@ KEYSPACES: dict[str, Settings] = {
                "prefer_leader": "zone=n1", "reads": "latency", "history_ms": 600_000,
                "changes_ms": 700_000, "commit_wait_ms": 3, "maxmemory": 1 << 31,
                "maxmemory_policy": "allkeys-lfu", "pipeline_order": "per-key",
-               "member_order": "redis", "engine": "zab"},
+               "member_order": "redis", "engine": "zab", "priority": "low", "max_ops": 9000,
+               "max_bandwidth": 1 << 29, "max_connections": 90, "max_size": 1 << 34},
     "zones": {"database": 21, "shards": 2, "split_bytes": 0, "split_ops": 0,
               "zone_replicas": {"n1": 1}, "read_replicas": {"n2": 1}},
     "shared": {"database": 22, "storage": "shared", "store": "cold"},
@@ -40,7 +41,8 @@ KEYSPACES: dict[str, Settings] = {
 ALTERED: dict[str, Settings] = {
     "ranges": {"history_ms": 610_000, "changes_ms": 710_000, "commit_wait_ms": 4,
                "maxmemory": 1 << 32, "maxmemory_policy": "volatile-ttl",
-               "pipeline_order": "connection"},
+               "pipeline_order": "connection", "priority": "high", "max_ops": 9100,
+               "max_bandwidth": 1 << 28, "max_connections": 91, "max_size": 1 << 35},
     "revisions": {"compact_after_ms": 810_000},
 }
 

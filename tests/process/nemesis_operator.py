@@ -16,7 +16,7 @@ from program import UNREACHABLE
 OPERATIONS = ("split", "merge", "reshard", "move", "pin", "transfer", "drain", "join", "remove",
               "rotate", "users", "convert", "replace", "rules", "protect",
               "promote", "alter", "cut", "drop", "backup", "restore", "timeouts", "zones",
-              "log_replicas")
+              "log_replicas", "limits")
 MEMBERS_MIN, MEMBERS_MAX = 3, 5
 SHARDS_MAX = 8  # of one keyspace
 SLOT_COUNT = 16384
@@ -216,6 +216,11 @@ class Operator:
 
     def timeouts(self, rng: random.Random) -> bool:
         return bool(self.order(rng, "cluster", "set", "--lease", rng.choice(["250ms", "600ms"])))
+
+    def limits(self, rng):
+        keyspace = rng.choice(self.cluster.keyspaces[1:])
+        settings = "--max-ops", rng.choice([0, 300]), "--priority", rng.choice(["low", "high"])
+        return self.order(rng, "keyspace", "alter", keyspace.name, *settings)
 
     def users(self, rng):
         return self.user_changes.change(rng)

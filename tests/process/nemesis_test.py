@@ -24,6 +24,7 @@ from nemesis_cluster import HOSTS, MEMBER, ZONES, NemesisCluster, Violation
 from nemesis_disasters import DISASTERS, Disasters
 from nemesis_etcd import EtcdWorkload
 from nemesis_faults import FAULTS, Faults
+from nemesis_health import HealthWatch
 from nemesis_log_replicas import PLAIN, TWO_LAYERS, TWO_SITES, by_zone
 from nemesis_operator import OPERATIONS, Operator
 from nemesis_ranges import RangeClient
@@ -94,6 +95,7 @@ class Run:
         self.retrying = RetryingClient(cluster, self.checks)
         self.cache = CacheClient(cluster, self.checks)
         self.ranges = RangeClient(cluster, self.checks)
+        self.health = HealthWatch(cluster, self.checks)
         self.tasks = Tasks()
 
     def fork(self):
@@ -143,6 +145,7 @@ class Run:
         self.ending.clear()
         for number in range(CLIENTS):
             self.tasks.start(f"client {number}", self.clients.run, self.fork(), self.ending)
+        self.tasks.start("health", self.health.run, self.fork(), self.ending)
         self.tasks.start("export", self.clients.export, self.fork(), self.ending)
         self.tasks.start("retrying client", self.retrying.run, self.fork(), self.ending)
         self.tasks.start("cache client", self.cache.run, self.fork(), self.ending)
@@ -242,6 +245,7 @@ class Run:
                 self.standby.check(self.fork())
             for replica in self.replicas:
                 replica.check(self.fork())
+            self.health.check(self.fork())
             if "lose" in chosen:
                 self.end_two_sites()
                 self.expect_expired_cursors()

@@ -167,7 +167,7 @@ def check_what_a_ring_shows(node):
         return "no recent clock measurement" not in shown and shown
 
     shown = wait_until(shown_with_all_clocks, "all clocks are read")
-    assert "its reads wait for 2 and its writes for 2 of 3 replicas" in shown, shown
+    assert "Its reads wait for 2 and its writes for 2 of 3 replicas" in shown, shown
     assert re.search(r"^loss window: [1-9]\d* ms; ", shown, re.M), shown
     metrics = dict(re.findall(r'^ostraka_leaderless_(\w+)\{keyspace="ring"\} (\S+)$',
                               node.get("/metrics")[1], re.M))

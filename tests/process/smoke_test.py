@@ -45,6 +45,8 @@ def check_metrics(cluster):
     shown = {}
     for node in cluster.nodes:
         shown.update(re.findall(r"^# TYPE (\w+) (\w+)$", node.get("/metrics")[1], re.MULTILINE))
+    # These exist only while there is something to count.
+    shown |= {"ostraka_health_findings": "gauge", "ostraka_keyspace_errors_total": "counter"}
     assert shown == documented_metrics(), sorted(shown.items() ^ documented_metrics().items())
     leader = cluster.wait_for_leader()
     for pattern in (r'^ostraka_reactor_turns_total{reactor="0"} [1-9]',

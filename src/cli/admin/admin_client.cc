@@ -219,13 +219,13 @@ std::string password_error(const std::string& address, bool was_given, const cha
 
 void AdminEndpoint::declare(CLI::App& app) {
   declare_in_section(app, kConnectionSection, [&] {
-  app.add_option("--endpoint", address,
-                 "HTTP address or URL of any node, or a comma-separated list (default: "
-                 "OSTRAKA_ENDPOINT or 127.0.0.1:8379)")
-      ->envname("OSTRAKA_ENDPOINT");
-  add_user_flag(app, user);
-  add_password_flags(app, password);
-  tls.declare(app);
+    app.add_option("--endpoint", address,
+                   "HTTP address or URL of any node, or a comma-separated list (default: "
+                   "OSTRAKA_ENDPOINT or 127.0.0.1:8379)")
+        ->envname("OSTRAKA_ENDPOINT");
+    add_user_flag(app, user);
+    add_password_flags(app, password);
+    tls.declare(app);
   });
   app.add_flag("--json", json, "Print JSON");
 }

@@ -1,5 +1,6 @@
 // The subcommands `status`, `leader` and `member`, which use the HTTP API of any node.
 #include "cli/admin/admin_client.h"
+#include "cli/admin/cluster_reports.h"
 #include "cli/admin/placement_summary.h"
 #include "cli/admin/shard_verify.h"
 #include "cli/admin/site_report.h"
@@ -58,10 +59,11 @@ class StatusCommand final : public Command {
  public:
   CLI::App* declare(CLI::App& root) override {
     CLI::App* app =
-        root.add_subcommand("status", "Show the status of the nodes and shards of a cluster");
+        root.add_subcommand("status", "Show the health, the nodes and the shards of a cluster");
+    app->add_flag("--check", checks_, "Exit with 1 unless the cluster is healthy");
     endpoint_.declare(*app);
     app->footer(
-        "Exit codes: 0 success, 3 server unreachable.\n"
+        "Exit codes: 0 success, 1 not healthy (only with --check), 3 server unreachable.\n"
         "Examples:\n"
         "  ostraka status\n"
         "  ostraka status --endpoint 127.0.0.1:8401 --json");
@@ -72,6 +74,21 @@ class StatusCommand final : public Command {
     if (const int code = ask(endpoint_, {.path = "/status"}, status); code != kExitOk) {
       return code;
     }
+    const Answer health = request_quietly(endpoint_, {.path = "/admin/health"});
+    show(std::move(status), health);
+    if (!checks_) {
+      return kExitOk;
+    }
+    if (health.code != kExitOk) {
+      print_error("the health is unknown: " + health.error_message);
+      return health.code;
+    }
+    return cell(health.json, "status") == "healthy" ? kExitOk : kExitFailed;
+  }
+
+ private:
+  // The health report needs a login, and a node of this release.
+  void show(Json status, const Answer& health) const {
     const Json placement = placement_of(status);
     const std::string summary = placement_summary(placement);
     const Json sites = sites_of(status);
@@ -82,8 +99,11 @@ class StatusCommand final : public Command {
       if (!summary.empty()) {
         status["placement"] = placement;
       }
+      if (health.code == kExitOk) {
+        status["health"] = health.json;
+      }
       fmt::print("{}\n", status.dump());
-      return kExitOk;
+      return;
     }
     fmt::print("leader: {}\nengine: {}\ncluster version: {}\n", cell(status, "leader"),
                cell(status, "engine"), version_text(status));
@@ -109,13 +129,15 @@ class StatusCommand final : public Command {
                                   "disk", "version", "reachable", "redis", "http", "peer"});
     fmt::print("{}", summary);
     fmt::print("{}", consistency_summary(status));
+    if (health.code == kExitOk) {
+      print_health(health.json);
+      return;
+    }
     for (const Json& warning : status.value("warnings", Json::array())) {
       fmt::print("warning: {}\n", cell(Json{{"text", warning}}, "text"));
     }
-    return kExitOk;
   }
 
- private:
   // Only a leader knows the placement. Without a leader the nodes are still listed, because that is
   // when the list matters most.
   [[nodiscard]] Json placement_of(const Json& status) const {
@@ -139,6 +161,7 @@ class StatusCommand final : public Command {
   }
 
   AdminEndpoint endpoint_;
+  bool checks_ = false;
 };
 
 class LeaderCommand final : public Command {

@@ -54,6 +54,7 @@ void print_replicas(const Json& keyspace, const char* unit) {
              spread.empty() ? "" : ", spread by " + spread,
              leaders.empty() || leaders == "-" ? "" : "; preferred leaders: " + leaders);
   print_zones(keyspace);
+  print_limits(keyspace);
 }
 
 void print_etcd_definition(const Json& keyspace) {

@@ -1,5 +1,6 @@
 // The subcommands `keyspace` and `shard`, which use the HTTP API of any node.
 #include "cli/admin/admin_client.h"
+#include "cli/admin/cluster_reports.h"
 #include "cli/admin/keyspace_alter.h"
 #include "cli/admin/keyspace_flags.h"
 #include "cli/admin/keyspace_report.h"
@@ -77,6 +78,8 @@ class KeyspaceCommand final : public Command {
     CLI::App* app = root.add_subcommand("keyspace", "Manage keyspaces");
     app->require_subcommand(1);
     list_ = app->add_subcommand("list", "List keyspaces");
+    top_ = app->add_subcommand("top", "Show the load of each keyspace, summed over all nodes");
+    top_->footer("The figures cover the last four seconds.\nExample: watch ostraka keyspace top");
     create_ = app->add_subcommand("create",
                                   "Create a keyspace; clients SELECT it by its database number");
     drop_ = app->add_subcommand("drop", "Delete a keyspace and all of its data");
@@ -84,7 +87,7 @@ class KeyspaceCommand final : public Command {
       each->add_option("name,--name", name_, "Keyspace name")->required();
     }
     declare_create();
-    for (CLI::App* each : {list_, create_, drop_}) {
+    for (CLI::App* each : {list_, top_, create_, drop_}) {
       endpoint_.declare(*each);
     }
     changes_.declare(*app);
@@ -105,6 +108,9 @@ class KeyspaceCommand final : public Command {
       return show_list(endpoint_, "keyspaces",
                        {"name", "database", "partition", "replication", "replicas", "shards", "led",
                         "operations", "spread", "prefer_leader", "moving", "history"});
+    }
+    if (top_->parsed()) {
+      return show_usage(endpoint_);
     }
     if (changes_.parsed()) {
       return changes_.run();
@@ -209,6 +215,7 @@ class KeyspaceCommand final : public Command {
   bool confirmed_ = false;
   KeyspaceChanges changes_;
   CLI::App* list_ = nullptr;
+  CLI::App* top_ = nullptr;
   CLI::App* create_ = nullptr;
   CLI::App* drop_ = nullptr;
 };

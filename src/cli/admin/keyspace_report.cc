@@ -126,6 +126,20 @@ std::string replication_cell(const Json& keyspace) {
   return text;
 }
 
+void print_limits(const Json& keyspace) {
+  std::string text;
+  for (const auto& [field, unit] : {std::pair{"max_ops", "commands/s per node"},
+                                    {"max_bandwidth", "bytes/s per node"},
+                                    {"max_connections", "connections per node"},
+                                    {"max_size", "bytes on disk"},
+                                    {"priority", "priority"}}) {
+    if (keyspace.contains(field)) {
+      text += fmt::format("{}{} {}", text.empty() ? "limits: " : ", ", cell(keyspace, field), unit);
+    }
+  }
+  fmt::print("{}{}", text, text.empty() ? "" : "\n");
+}
+
 void print_guarantees(const Json& keyspace) {
   const auto promises = keyspace.find("promises");
   if (promises == keyspace.end()) {

@@ -19,6 +19,7 @@ void print_commit_wait(const nlohmann::ordered_json& keyspace);
 void print_compaction(const nlohmann::ordered_json& keyspace);
 // Prints one line if the server's description of a keyspace mentions a size limit.
 void print_size_limit(const nlohmann::ordered_json& keyspace);
+void print_limits(const nlohmann::ordered_json& keyspace);
 // Prints nothing for a keyspace without replicas by zone.
 void print_zones(const nlohmann::ordered_json& keyspace);
 

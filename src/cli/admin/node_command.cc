@@ -24,6 +24,7 @@ using Json = nlohmann::ordered_json;
 constexpr auto kDrainPollInterval = std::chrono::milliseconds(250);
 // How long polls may fail. The cluster may be electing a leader.
 constexpr auto kDrainTimeout = std::chrono::seconds(20);
+constexpr std::chrono::seconds kElectionPatience{20};
 
 Json in_megabytes(Json nodes) {
   for (Json& node : nodes) {
@@ -153,7 +154,8 @@ class NodeCommand final : public Command {
       print_table(in_megabytes(nodes), {"name", "processor_percent", "memory_mb", "disk_used_mb",
                                         "disk_free_mb", "sent_mb", "reads", "writes"});
     } else {
-      print_table(flat(nodes), {"name", "copies", "leads", "operations", "draining", "labels", "role", "reachable", "address"});
+      print_table(flat(nodes), {"name", "copies", "leads", "operations", "draining", "labels",
+                                "role", "reachable", "address"});
       fmt::print("{}", placement_summary(answer));
     }
     return kExitOk;
@@ -164,7 +166,8 @@ class NodeCommand final : public Command {
     Json membership;
     const int code = ask(endpoint_, {.path = "/admin/members"}, membership);
     for (Json& node : nodes) {
-      const Json member = code == kExitOk ? row_of(membership, "members", cell(node, "name")) : Json();
+      const Json member =
+          code == kExitOk ? row_of(membership, "members", cell(node, "name")) : Json();
       if (!member.is_null()) {
         node["role"] = member["role"];
         node["address"] = member["address"];
@@ -178,7 +181,9 @@ class NodeCommand final : public Command {
     if (!address_.empty()) {
       body["address"] = address_;
     }
-    return ask(endpoint_, {.method = "POST", .path = "/admin/member/" + action, .body = to_body(body)}, answer);
+    return ask(endpoint_,
+               {.method = "POST", .path = "/admin/member/" + action, .body = to_body(body)},
+               answer);
   }
 
   int remove(Json& answer) {
@@ -227,7 +232,8 @@ class NodeCommand final : public Command {
       }
       body["labels"][label.substr(0, equals)] = label.substr(equals + 1);
     }
-    const int code = ask(endpoint_, {.method = "POST", .path = "/admin/node/change", .body = to_body(body)}, answer);
+    const int code = ask(
+        endpoint_, {.method = "POST", .path = "/admin/node/change", .body = to_body(body)}, answer);
     const bool waits = remove_->parsed() || (drain_->parsed() && !no_wait_);
     return code == kExitOk && waits ? await_drained() : code;
   }
@@ -272,7 +278,11 @@ class NodeCommand final : public Command {
     }
     const bool is_stuck = cell(node, "irreplaceable") == replicas;
     const bool is_down = node.value("reachable", Json()) == false;
-    if (remove_->parsed() && is_down && (is_stuck || (unled != "0" && force_))) {
+    // A shard that has no leader after the elections cannot move until the node returns.
+    const auto now = std::chrono::steady_clock::now();
+    led_at_ = unled == "0" ? now : led_at_.value_or(now);
+    const bool lacks_leaders = unled != "0" && (force_ || now - *led_at_ > kElectionPatience);
+    if (remove_->parsed() && is_down && (is_stuck || lacks_leaders)) {
       return abandon_replicas(answer);
     }
     if (is_stuck) {
@@ -295,7 +305,8 @@ class NodeCommand final : public Command {
     if (!accepts_risk(nodes)) {
       return kExitFailed;
     }
-    print_error(fmt::format("warning: the shards of {} lack a replica until another node takes it", name_));
+    print_error(
+        fmt::format("warning: the shards of {} lack a replica until another node takes it", name_));
     return kExitOk;
   }
 
@@ -307,7 +318,8 @@ class NodeCommand final : public Command {
   bool no_wait_ = false;
   bool force_ = false;
   bool has_warned_ = false;
-  std::string shown_;  // the last progress line
+  std::optional<std::chrono::steady_clock::time_point> led_at_;  // when all shards last had leaders
+  std::string shown_;                                            // the last progress line
   CLI::App* list_ = nullptr;
   CLI::App* add_ = nullptr;
   CLI::App* promote_ = nullptr;

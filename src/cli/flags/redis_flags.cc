@@ -39,13 +39,13 @@ base::Result<client::RedisClient> reach(const client::RedisServer& server) {
 
 void RedisFlags::declare(CLI::App& app) {
   declare_in_section(app, kConnectionSection, [&] {
-  app.add_option("--endpoint", endpoints_,
-                 "Redis address or URL of any node, or a comma-separated list (default: "
-                 "OSTRAKA_ENDPOINT or 127.0.0.1:6379)")
-      ->envname("OSTRAKA_ENDPOINT");
-  add_user_flag(app, user_);
-  add_password_flags(app, password_);
-  tls_.declare(app);
+    app.add_option("--endpoint", endpoints_,
+                   "Redis address or URL of any node, or a comma-separated list (default: "
+                   "OSTRAKA_ENDPOINT or 127.0.0.1:6379)")
+        ->envname("OSTRAKA_ENDPOINT");
+    add_user_flag(app, user_);
+    add_password_flags(app, password_);
+    tls_.declare(app);
   });
 }
 

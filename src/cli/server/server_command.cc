@@ -70,7 +70,8 @@ class ServerCommand final : public Command {
     for (const server::FlagSection& section : server::flag_sections()) {
       declare_in_section(*app, section.title, [&] {
         for (const server::FlagRow& row : section.rows) {
-          std::visit([&](auto member) { declare_server_flag(*app, row, flags_.*member); }, row.member);
+          std::visit([&](auto member) { declare_server_flag(*app, row, flags_.*member); },
+                     row.member);
         }
       });
     }

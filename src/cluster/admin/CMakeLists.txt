@@ -22,6 +22,8 @@ ostraka_module(
     api/store_requests.cc
     http_access.cc
     http_routes.cc
+    reports/health.cc
+    reports/usage_history.cc
     status/cache_metrics.cc
     status/change_streams.cc
     status/leaderless_metrics.cc
@@ -37,6 +39,9 @@ ostraka_module(
     api/admin_api.h
     http_access.h
     http_routes.h
+    reports/health.h
+    reports/node_reply.h
+    reports/usage_history.h
     status/change_streams.h
     status/leaderless_metrics.h
     status/backup_status.h
@@ -60,11 +65,13 @@ ostraka_module(
     user_routes.h
     views/node_view.h
   TESTS
+    reports/reports_test.cc
     status/node_status_test.cc
     views/replication_guarantees_test.cc
+  FUZZ reports/reports_fuzz.cc
   DEPS base cluster codec gateway/http gateway/memory gateway/resp routing/leaderless model
        replication/peer cluster/placement port replication/replica routing/router
        replication/replica_store routing/changes cluster/standby cluster/multi_leader gateway/auth
-       storage/tables
+       storage/tables gateway/admission
   EXTERNAL fmt::fmt
   PUBLIC_EXTERNAL nlohmann_json::nlohmann_json)

@@ -1,5 +1,7 @@
 #include "cluster/admin/http_routes.h"
 
+#include "cluster/admin/reports/health.h"
+#include "cluster/admin/reports/usage_history.h"
 #include "cluster/admin/status/backup_status.h"
 #include "cluster/admin/user_routes.h"
 #include "cluster/controller/ring_controller.h"
@@ -76,6 +78,25 @@ void handle_admin(const RouteTargets& node, cluster::AdminOp op, const Request& 
     }
   }
   node.admin.execute(std::move(order), replying(std::move(responder)));
+}
+
+// These work without a leader.
+void add_report_routes(gateway::http::Server& server, const RouteTargets& node) {
+  const auto add = [&](const std::string& report, Json (*merge)(std::span<const NodeReply>)) {
+    add_guarded(server, node, "GET", "/admin/" + report,
+                [node, report, merge](const Request&, Responder responder) {
+                  node.status.gather(report, [merge, reply = replying(std::move(responder))](
+                                                 std::span<const NodeReply> replies) mutable {
+                    reply(cluster::to_text(merge(replies)));
+                  });
+                });
+  };
+  add("health", merge_health);
+  add("usage", merge_usage);
+  add("slow", merge_slow_commands);
+  for (const HistorySpan& span : kHistorySpans) {
+    add("history/" + std::string(span.name), merge_history);
+  }
 }
 
 // Keyspaces, shards, nodes and standby: the body is forwarded unchanged to the meta shard's leader.
@@ -168,6 +189,7 @@ void add_routes(gateway::http::Server& server, const RouteTargets& node) {
     replying(std::move(responder))(node.status.flags_json());
   });
   add_keyspace_routes(server, node);
+  add_report_routes(server, node);
   add_user_routes(server, node.access);
   add_guarded(server, node, "POST", "/admin/shard/verify",
               [node](const Request& request, Responder responder) {

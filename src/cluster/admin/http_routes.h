@@ -7,6 +7,7 @@
 
 #include "base/metrics_text.h"
 #include "cluster/admin/http_access.h"
+#include "cluster/admin/reports/node_reply.h"
 #include "cluster/consistency/consistency_checks.h"
 #include "cluster/rpc/admin_service.h"
 #include "gateway/http/server.h"
@@ -15,6 +16,7 @@
 
 #include <functional>
 #include <memory>
+#include <span>
 #include <string>
 
 namespace ostraka::admin {
@@ -33,6 +35,9 @@ class StatusSource {
   [[nodiscard]] virtual std::string flags_json() const { return "{}"; }
   // Asks every member for its own status and combines the answers into one JSON object.
   virtual void cluster_status(std::move_only_function<void(std::string)> on_done) = 0;
+  // Asks every member for its part of "health", "usage", "slow" or "history/SPAN".
+  virtual void gather(const std::string& report,
+                      std::move_only_function<void(std::span<const NodeReply>)> on_done) = 0;
 };
 
 // The parts of a node that the routes use. All of them outlive the server.

@@ -116,13 +116,13 @@ bool ControlPlane::is_migrating() const {
                              [](const auto& keyspace) { return !keyspace.progress.empty(); });
 }
 
-placement::Overview ControlPlane::overview() const {
+placement::ClusterInfo ControlPlane::local_cluster_info() const {
   placement::ClusterInfo cluster_info = controller_.cluster_info_of(directory());
   for (placement::NodeInfo& node : cluster_info.nodes) {
     node.alive = parts_.agent.reports().is_connected(
         node.id);  // only the controller tracks how long a node has been silent
   }
-  return placement::overview(cluster_info);
+  return cluster_info;
 }
 
 void ControlPlane::poll_migrations() {

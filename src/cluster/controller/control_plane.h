@@ -46,8 +46,11 @@ class ControlPlane {
   void on_routed();
   // Whether the router's shard map shows a migration in progress.
   [[nodiscard]] bool is_migrating() const;
-  // The health of all shards according to the reports received here. Works on any node.
-  [[nodiscard]] placement::Overview overview() const;
+  // The cluster according to the reports received here. Works on any node.
+  [[nodiscard]] placement::ClusterInfo local_cluster_info() const;
+  [[nodiscard]] placement::Overview overview() const {
+    return placement::overview(local_cluster_info());
+  }
 
   [[nodiscard]] Controller& controller() { return controller_; }
   [[nodiscard]] MergeController& merge_controller() { return merge_controller_; }

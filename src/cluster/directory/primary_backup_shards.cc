@@ -15,11 +15,6 @@
 namespace ostraka::cluster {
 namespace {
 
-bool is_short_of_backups(const model::ShardRecord& shard) {
-  return shard.primary_config &&
-         shard.primary_config->backups.size() < shard.primary_config->backups_wanted();
-}
-
 // "alone", "1 of 2 backups"
 std::string shortage_of(const model::PrimaryConfig& primary_config) {
   if (primary_config.backups.empty()) {
@@ -124,6 +119,11 @@ std::unexpected<base::Error> unsupported_for_primary_backup(model::ShardId shard
                     fmt::format("shard {} has a primary and backups, or a chain: only shards with "
                                 "consensus are {}",
                                 shard.value(), what));
+}
+
+bool is_short_of_backups(const model::ShardRecord& shard) {
+  return shard.primary_config &&
+         shard.primary_config->backups.size() < shard.primary_config->backups_wanted();
 }
 
 std::uint64_t shards_lacking_backups(const model::Directory& directory) {

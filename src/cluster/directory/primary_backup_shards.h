@@ -41,7 +41,8 @@ void init_primary_config(const model::Replication& rules, model::ShardRecord& sh
 [[nodiscard]] std::unexpected<base::Error> unsupported_for_primary_backup(model::ShardId shard,
                                                                           std::string_view what);
 
-// The number of shards with fewer in-sync backups than their keyspace requires.
+// Whether the shard has fewer in-sync backups than its keyspace requires.
+[[nodiscard]] bool is_short_of_backups(const model::ShardRecord& shard);
 [[nodiscard]] std::uint64_t shards_lacking_backups(const model::Directory& directory);
 // The path of the lost writes file, within a node's data directory.
 [[nodiscard]] std::string file_of(model::ShardId shard, const model::LostWrites& lost);

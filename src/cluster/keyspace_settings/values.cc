@@ -128,6 +128,23 @@ Json show_read_policy(const Record& record) {
 
 Json show_pipeline_order(const Record& record) { return model::pipeline_order_name(record); }
 
+constexpr std::array kPriorityNames{"normal", "low", "high"};
+
+base::Status read_priority(const Json& fields, const char* field, Record& record) {
+  using enum model::Priority;
+  for (const model::Priority priority : {normal, low, high}) {
+    if (fields[field] == kPriorityNames.at(static_cast<std::size_t>(priority))) {
+      record.limits.priority = priority;
+      return {};
+    }
+  }
+  return invalid_field("'priority' must be low, normal or high");
+}
+
+Json show_priority(const Record& record) {
+  return kPriorityNames.at(static_cast<std::size_t>(record.limits.priority));
+}
+
 Json show_member_order(const Record& record) {
   return record.member_order == model::MemberOrder::redis ? "redis" : "storage";
 }

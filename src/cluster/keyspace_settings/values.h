@@ -48,6 +48,17 @@ constexpr Value number(Shown shown) {
                          });
 }
 
+template <auto pointer>
+constexpr Value limit() {
+  return member<&Record::limits, pointer>(
+      Shown::if_set, [](const Json& fields, const char* field, Record& record) -> base::Status {
+        constexpr std::uint64_t kLimitMax = std::uint64_t{1} << 53;  // exact in JavaScript
+        OSTRAKA_ASSIGN(record.limits.*pointer, number_field(fields, field, 0, 0, kLimitMax));
+        return {};
+      });
+}
+
+base::Status read_priority(const Json& fields, const char* field, Record& record);
 base::Status read_spread(const Json& fields, const char* field, Record& record);
 base::Status read_split_tags(const Json& fields, const char* field, Record& record);
 base::Status read_prefer_leader(const Json& fields, const char* field, Record& record);
@@ -57,6 +68,7 @@ base::Status read_compact_after(const Json& fields, const char* field, Record& r
 base::Status read_pipeline_order(const Json& fields, const char* field, Record& record);
 base::Status read_member_order(const Json& fields, const char* field, Record& record);
 
+Json show_priority(const Record& record);
 Json show_api(const Record& record);
 Json show_partition(const Record& record);
 Json show_storage(const Record& record);

@@ -165,6 +165,21 @@ void add_small_zones(Cluster& cluster, const model::KeyspaceRecord& keyspace,
   }
 }
 
+ShardCondition condition_of(const ShardInfo& shard, Cluster& cluster) {
+  const auto sound = static_cast<std::size_t>(
+      std::ranges::count_if(shard.replicas, [&cluster](const ReplicaInfo& replica) {
+        const NodeInfo& node = *cluster.at(replica.node).node;
+        return replica.voter && replica.caught_up && node.alive && !node.declared_dead;
+      }));
+  const Policy* const policy = cluster.policy_of(shard.keyspace);
+  const std::size_t wanted = policy == nullptr ? 0
+                             : has_log_zones(*policy->keyspace)
+                                 ? model::voter_count_of(*policy->keyspace)
+                                 : policy->voters;
+  return {.lacks_leader = !cluster.at(shard.leader).node->alive,
+          .is_under_replicated = sound < wanted};
+}
+
 }  // namespace
 
 SpareCapacity spare_capacity_for(const ShardInfo& shard, std::size_t replicas,
@@ -212,19 +227,20 @@ Overview overview(const ClusterInfo& cluster_info) {
   all.copying = cluster.replica_copies();
   all.imbalance = evenness_of(cluster);
   for (const ShardInfo& shard : cluster_info.shards) {
-    const Policy* policy = cluster.policy_of(shard.keyspace);
-    const auto sound = static_cast<std::size_t>(
-        std::ranges::count_if(shard.replicas, [&cluster](const ReplicaInfo& replica) {
-          const NodeInfo& node = *cluster.at(replica.node).node;
-          return replica.voter && replica.caught_up && node.alive && !node.declared_dead;
-        }));
-    if (policy != nullptr) {
-      const model::KeyspaceRecord& keyspace = *policy->keyspace;
-      const std::size_t wanted =
-          has_log_zones(keyspace) ? model::voter_count_of(keyspace) : policy->voters;
-      all.under_replicated += sound < wanted ? 1 : 0;
-    }
-    all.without_leader += cluster.at(shard.leader).node->alive ? 0 : 1;
+    const ShardCondition condition = condition_of(shard, cluster);
+    all.under_replicated += condition.is_under_replicated ? 1 : 0;
+    all.without_leader += condition.lacks_leader ? 1 : 0;
+  }
+  return all;
+}
+
+std::vector<std::pair<const ShardInfo*, ShardCondition>> conditions_of(
+    const ClusterInfo& cluster_info) {
+  Cluster cluster(cluster_info);
+  std::vector<std::pair<const ShardInfo*, ShardCondition>> all;
+  all.reserve(cluster_info.shards.size());
+  for (const ShardInfo& shard : cluster_info.shards) {
+    all.emplace_back(&shard, condition_of(shard, cluster));
   }
   return all;
 }

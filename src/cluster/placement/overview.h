@@ -11,6 +11,7 @@
 #include <cstdint>
 #include <functional>
 #include <string>
+#include <utility>
 #include <vector>
 
 namespace ostraka::placement {
@@ -31,6 +32,14 @@ struct Overview {
 };
 
 [[nodiscard]] Overview overview(const ClusterInfo& cluster_info);
+
+struct ShardCondition {
+  bool lacks_leader = false;
+  bool is_under_replicated = false;
+};
+// For each shard of `cluster_info`.
+[[nodiscard]] std::vector<std::pair<const ShardInfo*, ShardCondition>> conditions_of(
+    const ClusterInfo& cluster_info);
 
 enum class Shortage : std::uint8_t {
   nodes,    // fewer nodes than the replication factor

@@ -19,6 +19,8 @@ namespace ostraka::cluster {
 namespace {
 
 constexpr std::size_t kWaitingMax = 256;
+// Longer than a request for the progress of a log, which has the same operation.
+constexpr std::string_view kReportPrefix = "report of ";
 const base::Duration kStatusLimit = base::Duration::milliseconds(700);
 const base::Duration kChangeLimit = base::Duration::seconds(10);
 // A replica that needs longer to apply what the leader has applied is too far behind to lead.
@@ -76,8 +78,10 @@ void AdminService::execute(AdminRequest request, OnReply on_reply) {
   send_to(leader, std::move(request), kChangeLimit, std::move(on_reply));
 }
 
-void AdminService::request_status(model::NodeId node, OnReply on_reply) {
-  send_to(node, AdminRequest{.op = AdminOp::status}, kStatusLimit, std::move(on_reply));
+void AdminService::request_status(model::NodeId node, std::string_view report, OnReply on_reply) {
+  std::string name = report.empty() ? "" : std::string(kReportPrefix).append(report);
+  send_to(node, AdminRequest{.op = AdminOp::status, .name = std::move(name)}, kStatusLimit,
+          std::move(on_reply));
 }
 
 void AdminService::request_log_progress(model::NodeId leader, model::ShardId shard,
@@ -191,8 +195,12 @@ void AdminService::on_reply(model::NodeId from, base::ByteView body) {
 
 void AdminService::run_here(const AdminRequest& request, OnReply on_reply) {
   if (request.op == AdminOp::status) {
-    on_reply(request.name.empty() ? local_status_()
-                                  : log_progress_reply(parts_.store, request.name));
+    const std::string_view name = request.name;
+    if (name.empty() || name.starts_with(kReportPrefix)) {
+      on_reply(local_status_(name.substr(std::min(name.size(), kReportPrefix.size()))));
+    } else {
+      on_reply(log_progress_reply(parts_.store, name));
+    }
     return;
   }
   if (request.op == AdminOp::shard_step) {

@@ -34,7 +34,8 @@ namespace ostraka::cluster {
 class AdminService {
  public:
   using OnReply = std::move_only_function<void(base::Result<std::string>)>;
-  using LocalStatus = std::move_only_function<std::string()>;
+  // `report` is empty for the node's status.
+  using LocalStatus = std::move_only_function<std::string(std::string_view report)>;
   // Requests about keyspaces, shards and nodes; `what` is the end of their HTTP path.
   using OnKeyspaces =
       std::move_only_function<void(const std::string& what, const std::string& body, OnReply)>;
@@ -54,8 +55,9 @@ class AdminService {
 
   // Executes the request here if this node leads, otherwise on the leader. The reply is JSON.
   void execute(AdminRequest request, OnReply on_reply);
-  // Fetches another node's status.
-  void request_status(model::NodeId node, OnReply on_reply);
+  // Fetches another node's status, or its part of a report. A release without reports answers with
+  // the error `malformed`.
+  void request_status(model::NodeId node, std::string_view report, OnReply on_reply);
   // Asks a shard's leader for the log progress of its replicas (log_progress.h).
   void request_log_progress(model::NodeId leader, model::ShardId shard, OnReply on_reply);
   // Sends a step to the shard's leader.

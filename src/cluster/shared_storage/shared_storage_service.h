@@ -43,13 +43,14 @@ class SharedStorageService {
 
   // What an operator must know about this node's stores; empty if all is well.
   [[nodiscard]] std::string warning() const;
+  // The part of warning() that makes commands fail; empty if there is none.
+  [[nodiscard]] std::string access_problem() const;
   [[nodiscard]] std::optional<base::Duration> checkpoint_age() const {
     return checkpoints_.oldest_change_age();
   }
   void append_metrics(base::MetricsText& out) const;
 
  private:
-  [[nodiscard]] std::string access_problem() const;
   void update_routes(const model::Directory& directory);
   void append_store_metrics(const tables::TableCacheStatus& status, base::MetricsText& out) const;
   void append_keyspace_metrics(base::MetricsText& out) const;

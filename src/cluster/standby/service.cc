@@ -268,11 +268,16 @@ void Service::refresh_inventory(Callback<bool> on_done) {
 
 RoleRecord Service::record() const { return impl_->control.agent.record(); }
 
+Status Service::local_status() const {
+  Status status = impl_->control.agent.describe();
+  impl_->add_sync_status(status);
+  return status;
+}
+
 void Service::append_metrics(base::MetricsText& out) const {
   if (impl_->host.router.map().directory().standby != model::StandbyRecord()) {
-    Status status = impl_->control.agent.describe();
-    impl_->add_sync_status(status);
-    add_standby_metrics(status, impl_->host.leads_meta_shard(), impl_->source.status(), out);
+    add_standby_metrics(local_status(), impl_->host.leads_meta_shard(), impl_->source.status(),
+                        out);
     impl_->sync.append_metrics(out);
   }
 }

@@ -63,6 +63,8 @@ class Service {
   // unknown_outcome, an order may still complete.
   void answer_control(const std::string& request, Callback<std::string> on_reply);
   void status(Callback<Status> on_status);
+  // Without asking other nodes. Only the leader of the meta shard knows the lag and the errors.
+  [[nodiscard]] Status local_status() const;
   void follow(FollowOrder order, Callback<Status> on_accepted);
   void switchover(Callback<SwitchoverResult> on_done);
   void promote(bool is_forced, Callback<Status> on_done);

@@ -6,20 +6,33 @@ set(files
     actions.js
     activity.js
     api.js
+    backups.js
     charts.js
+    command_help.js
+    completion.js
     dom.js
+    findings.js
     format.js
-    health.js
+    history.js
+    key_edits.js
+    key_scan.js
+    key_tree.js
+    key_types.js
+    key_value.js
     keys.js
     keyspaces.js
     main.js
-    metrics.js
+    node_details.js
     nodes.js
     overview.js
+    permissions.js
     prompt.js
+    replication.js
     resp.js
     shards.js
-    state.js)
+    state.js
+    usage.js
+    value_text.js)
 list(TRANSFORM files PREPEND ${CMAKE_SOURCE_DIR}/web/console/)
 set(generated ${CMAKE_CURRENT_BINARY_DIR}/console_assets.cc)
 add_custom_command(

@@ -5,8 +5,10 @@
 #pragma once
 
 #include "base/result.h"
+#include "base/time.h"
 
 #include <cstdint>
+#include <optional>
 #include <string>
 
 namespace ostraka::web_console {
@@ -35,6 +37,8 @@ class BackupRunner {
   virtual ~BackupRunner() = default;
 
   [[nodiscard]] virtual std::string directory() const = 0;
+  // The interval of scheduled backups, if there are any.
+  [[nodiscard]] virtual std::optional<base::Duration> schedule() const { return std::nullopt; }
   // Errors: busy, if a backup is running.
   [[nodiscard]] virtual base::Status start(const BackupRequest& request) = 0;
   [[nodiscard]] virtual BackupJob job() = 0;

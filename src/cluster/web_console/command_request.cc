@@ -22,7 +22,7 @@ constexpr std::string_view kConnectionCommands =
     "auth hello select reset quit client|reply client|tracking";
 // Harmless commands that lack Redis' flag `readonly`, because they read no key.
 constexpr std::string_view kViewerCommands =
-    "ping echo info time role readonly slowlog|get slowlog|len acl|whoami";
+    "ping echo info time role readonly slowlog|get slowlog|len acl|whoami acl|dryrun command|docs";
 
 std::string encoded(resp::Arguments arguments) {
   std::string out;

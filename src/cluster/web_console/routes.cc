@@ -101,6 +101,9 @@ class Console {
     const BackupJob job = parts_.backups->job();
     const BackupJob listing = parts_.backups->listing();
     out["directory"] = parts_.backups->directory();
+    if (const std::optional<base::Duration> interval = parts_.backups->schedule()) {
+      out["every_ms"] = interval->as_milliseconds();
+    }
     out["state"] = kBackupStateNames.at(static_cast<std::size_t>(job.state));
     out["started_ms"] = job.state == BackupState::idle ? Body() : Body(backup_started_ms_);
     out["output"] = job.output;

@@ -37,6 +37,24 @@ constexpr std::uint8_t kKeyspaceWithStore = 11;
 constexpr std::uint8_t kKeyspaceWithSuccession = 12;
 // Since cluster version 6: adds the log-only replicas, and has both the store and the sites.
 constexpr std::uint8_t kKeyspaceWithLogReplicas = 13;
+// Since cluster version 6: adds the limits and the priority.
+constexpr std::uint8_t kKeyspaceWithLimits = 14;
+
+void write_limits(const model::KeyspaceLimits& limits, base::Writer& writer) {
+  writer.varint(limits.operations);
+  writer.varint(limits.bandwidth);
+  writer.varint(limits.connections);
+  writer.varint(limits.size);
+  writer.u8(static_cast<std::uint8_t>(limits.priority));
+}
+
+model::KeyspaceLimits read_limits(base::Reader& in) {
+  return {.operations = in.varint(),
+          .bandwidth = in.varint(),
+          .connections = in.varint(),
+          .size = in.varint(),
+          .priority = read_choice_up_to(in, model::Priority::high)};
+}
 
 void write_succession(const model::Succession& succession, base::Writer& writer) {
   writer.varint(succession.target.value());
@@ -104,7 +122,7 @@ void read_sites_or_store(base::Reader& in, std::uint8_t version, model::Keyspace
     record.store = in.bytes();
     record.succession = read_succession(in);
   }
-  if (version == kKeyspaceWithLogReplicas) {
+  if (version >= kKeyspaceWithLogReplicas) {
     read_zone_counts(in, record.log_replicas);
     if (read_choice_up_to(in, std::uint8_t{1}) != 0) {
       record.sites = wire::read(in, sites_layout);
@@ -115,6 +133,9 @@ void read_sites_or_store(base::Reader& in, std::uint8_t version, model::Keyspace
 // The lowest format that can express the record, so that older members can read as much as
 // possible.
 std::uint8_t format_of_keyspace(const model::KeyspaceRecord& record) {
+  if (record.limits != model::KeyspaceLimits()) {
+    return kKeyspaceWithLimits;
+  }
   if (!record.log_replicas.empty()) {
     return kKeyspaceWithLogReplicas;
   }
@@ -157,7 +178,7 @@ std::uint8_t format_of_keyspace(const model::KeyspaceRecord& record) {
 }  // namespace
 
 bool is_keyspace_format(std::uint8_t version) {
-  return version >= kDirectoryFormat && version <= kKeyspaceWithLogReplicas;
+  return version >= kDirectoryFormat && version <= kKeyspaceWithLimits;
 }
 
 model::Partition to_partition(std::uint8_t partition, base::Reader& in) {
@@ -246,6 +267,9 @@ void read_keyspace(base::Reader& in, std::uint8_t version, model::KeyspaceRecord
     read_flags(in, record);
   }
   read_sites_or_store(in, version, record);
+  if (version >= kKeyspaceWithLimits) {
+    record.limits = read_limits(in);
+  }
   if (version == kKeyspaceWithReplication || (version >= kKeyspaceWithCommitWait && in.u8() != 0)) {
     read_replication(in, record.replication);
   }
@@ -253,6 +277,32 @@ void read_keyspace(base::Reader& in, std::uint8_t version, model::KeyspaceRecord
     record.ring = in.raw(in.remaining());
   }
 }
+
+namespace {
+
+void write_newer_fields(const model::KeyspaceRecord& record, std::uint8_t version,
+                        base::Writer& writer) {
+  if (version == kKeyspaceWithSites) {
+    wire::append(record.sites, sites_layout, writer.out());
+  } else if (version >= kKeyspaceWithStore) {
+    writer.bytes(record.store);
+  }
+  if (version >= kKeyspaceWithSuccession) {
+    write_succession(record.succession, writer);
+  }
+  if (version >= kKeyspaceWithLogReplicas) {
+    write_zone_counts(record.log_replicas, writer);
+    writer.u8(record.sites.is_multi_leader() ? 1 : 0);
+    if (record.sites.is_multi_leader()) {
+      wire::append(record.sites, sites_layout, writer.out());
+    }
+  }
+  if (version >= kKeyspaceWithLimits) {
+    write_limits(record.limits, writer);
+  }
+}
+
+}  // namespace
 
 std::string encode(const model::KeyspaceRecord& record) {
   std::string out;
@@ -298,21 +348,7 @@ std::string encode(const model::KeyspaceRecord& record) {
       write_zone_counts(record.read_replicas, writer);
       writer.u8(flags_of(record));
     }
-    if (version == kKeyspaceWithSites) {
-      wire::append(record.sites, sites_layout, writer.out());
-    } else if (version >= kKeyspaceWithStore) {
-      writer.bytes(record.store);
-    }
-    if (version >= kKeyspaceWithSuccession) {
-      write_succession(record.succession, writer);
-    }
-    if (version == kKeyspaceWithLogReplicas) {
-      write_zone_counts(record.log_replicas, writer);
-      writer.u8(record.sites.is_multi_leader() ? 1 : 0);
-      if (record.sites.is_multi_leader()) {
-        wire::append(record.sites, sites_layout, writer.out());
-      }
-    }
+    write_newer_fields(record, version, writer);
     writer.u8(has_replication ? 1 : 0);
   }
   if (has_replication) {

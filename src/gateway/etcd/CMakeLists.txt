@@ -85,7 +85,7 @@ ostraka_module(
     watch/watch_service.h
     watch/watch_stream.h
     watch/watcher.h
-  DEPS base model port codec codec/etcd routing/router gateway/grpc
+  DEPS base model port codec codec/etcd routing/router gateway/admission gateway/grpc
   TESTS
     auth/auth_service_test.cc
     kv/kv_test.cc

@@ -38,6 +38,8 @@ struct Options {
   std::set<std::string, std::less<>> client_names = {};
   // Whether this node knows that its cluster is not the primary of its pair.
   std::function<bool()> is_standby = [] { return false; };
+  // Whether the keyspace is above its size limit.
+  std::function<bool()> is_full = [] { return false; };
 };
 
 // Counters since the start.

@@ -23,6 +23,14 @@ constexpr std::unique_ptr<Service> (*kServices[])(Context&) = {
     make_auth_service,  make_cluster_service, make_maintenance_service, make_health_service,
 };
 
+// Leases, locks, watches and compactions never wait for admission: a late renewal would lose keys.
+std::optional<CommandEffect> admission_of(std::string_view path) {
+  if (!path.starts_with("/etcdserverpb.KV/") || path.ends_with("/Compact")) {
+    return std::nullopt;
+  }
+  return path.ends_with("/Range") ? CommandEffect::read : CommandEffect::write;
+}
+
 // Clients that were written for etcd 3.3 use the prefix /v3beta.
 void add_beta_paths(grpc::Method& method) {
   constexpr std::string_view kPrefix = "/v3/";
@@ -50,6 +58,7 @@ Services::Services(port::Executor& executor, router::Router& router, Host& host,
     service.add_methods(methods);
     for (grpc::Method& method : methods) {
       add_beta_paths(method);
+      method.admitted_as = admission_of(method.path);
       open_calls_.guard(method, service.may_wait(method));
       methods_.push_back(std::move(method));
     }

@@ -26,7 +26,7 @@ ostraka_module(
     internal/request_head.h
     internal/server_call.h
     internal/transport.h
-  DEPS base port codec gateway/memory
+  DEPS base port codec gateway/admission gateway/memory
   TESTS grpc_test.cc json_gateway_test.cc testing/rig_test.h
   TEST_DEPS platform/http2 platform/sim_ports
   FUZZ connection_fuzz.cc wire_fuzz.cc

@@ -7,10 +7,12 @@
 #include "base/bytes.h"
 #include "base/result.h"
 #include "base/time.h"
+#include "gateway/admission/concurrency_limit.h"
 
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -101,6 +103,8 @@ struct Method {
   std::vector<std::string> json_paths = {};
   base::Result<std::string> (*request_from_json)(base::ByteView json) = nullptr;
   base::Result<std::string> (*response_to_json)(base::ByteView protobuf) = nullptr;
+  // Set for a unary method whose calls count towards ServerOptions::account, and wait for it.
+  std::optional<CommandEffect> admitted_as = {};
 };
 
 }  // namespace ostraka::gateway::grpc

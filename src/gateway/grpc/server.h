@@ -8,6 +8,7 @@
 #include "base/result.h"
 #include "base/time.h"
 #include "codec/http/http.h"
+#include "gateway/admission/admission.h"
 #include "gateway/grpc/call.h"
 #include "gateway/memory/client_memory.h"
 #include "port/executor.h"
@@ -53,6 +54,9 @@ struct ServerOptions {
   base::Duration write_timeout = base::Duration::seconds(60);
   // Budget for partial requests and unread responses. Must outlive the server; null: no budget.
   ClientMemory* memory = nullptr;
+  // The keyspace that the calls use. Both must outlive the server; null: calls never wait.
+  Admission* admission = nullptr;
+  KeyspaceAccount* account = nullptr;
   // Called when a call starts, and when it finishes unless its client has cancelled it. May be
   // null.
   std::function<void(const CallEvent&)> observer = {};

@@ -303,7 +303,7 @@ ostraka_module(
     command/version_gates.h
     types/key/scan_range.h
   DEPS base model port codec codec/rdb codec/etcd routing/router storage/kv gateway/auth
-       gateway/memory routing/changes
+       gateway/admission gateway/memory routing/changes
   EXTERNAL fmt::fmt nlohmann_json::nlohmann_json
   TESTS
     backup/backup_test.cc

@@ -64,6 +64,7 @@ constexpr Bits kReads = commands_with("readonly");
 constexpr Bits kWrites = commands_with("write");
 constexpr Bits kScripts = commands_with("no_mandatory_keys");
 constexpr Bits kFast = commands_with("fast");
+constexpr Bits kAdministrative = commands_with("admin");
 constexpr Bits kUnauthenticated = commands_with("no_auth");
 constexpr Bits kMovable = commands_with("movablekeys");
 constexpr Bits kBlocking = commands_with("blocking");
@@ -222,6 +223,16 @@ bool is_read(CommandId id) { return kReads[index_of(id)]; }
 bool is_write(CommandId id) { return kWrites[index_of(id)]; }
 
 bool is_cheap(CommandId id) { return kFast[index_of(id)] || id == CommandId::set; }
+
+bool is_keyspace_work(const CommandSpec& spec) {
+  return spec.scope != Scope::local && !kAdministrative[index_of(spec.id)];
+}
+
+bool may_be_throttled(const CommandSpec& spec) {
+  return spec.id == CommandId::multi || spec.id == CommandId::ostraka_begin ||
+         (is_keyspace_work(spec) && spec.id != CommandId::ostraka_lease &&
+          spec.id != CommandId::ostraka_unlock);
+}
 
 bool runs_script(CommandId id) { return kScripts[index_of(id)]; }
 

@@ -78,6 +78,10 @@ inline constexpr std::size_t kCommandCount = 0
 [[nodiscard]] bool is_write(CommandId id);
 [[nodiscard]] bool is_cheap(CommandId id);     // SET and Redis' `fast` commands
 [[nodiscard]] bool runs_script(CommandId id);  // EVAL and the like
+// Whether the command counts towards its keyspace. Replication and backups do not.
+[[nodiscard]] bool is_keyspace_work(const CommandSpec& spec);
+// A transaction waits only before it begins: a throttled holder of a lock would block others.
+[[nodiscard]] bool may_be_throttled(const CommandSpec& spec);
 // Conservative: whether a script writes is known only after it has run.
 [[nodiscard]] inline bool may_write(CommandId id) { return is_write(id) || runs_script(id); }
 [[nodiscard]] bool is_allowed_unauthenticated(CommandId id);

@@ -20,6 +20,10 @@ namespace ostraka::changes {
 class Streams;
 }  // namespace ostraka::changes
 
+namespace ostraka::gateway {
+class Admission;
+}  // namespace ostraka::gateway
+
 namespace ostraka::gateway::auth {
 class Audit;      // audit.h
 class UserStore;  // user_store.h
@@ -121,6 +125,9 @@ struct Options {
   changes::Streams* changes = nullptr;
   // The size limits of databases. Must outlive the server. Null: there are none.
   CacheControl* caches = nullptr;
+  // The accounts of keyspaces, shared by all gateways of a node. Must outlive the server. Null: the
+  // server has its own.
+  Admission* admission = nullptr;
   StandbyHandler standby = {};  // unset: OSTRAKA.STANDBY is refused
   StandbyHandler site = {};     // likewise for OSTRAKA.SITE
   // Size of the tracking table (tracking-table-max-keys); 0: limited only by memory.

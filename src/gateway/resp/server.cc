@@ -28,6 +28,7 @@ class Server::Impl final : public ConnectionOwner {
        ServerInfo& info)
       : network_(network),
         memory_(executor, options.memory_bytes_max),
+        own_admission_(executor, options.turn_began),
         context_{.executor = executor,
                  .router = router,
                  .info = info,
@@ -45,6 +46,9 @@ class Server::Impl final : public ConnectionOwner {
         blocked_(context_),
         replicas_(context_),
         timer_(executor.make_timer([this] { on_timer(); })) {
+    if (context_.options.admission == nullptr) {
+      context_.options.admission = &own_admission_;
+    }
     context_.blocked = &blocked_;
     context_.replicas = &replicas_;
     context_.prng = base::Prng(context_.options.seed);
@@ -145,6 +149,7 @@ class Server::Impl final : public ConnectionOwner {
 
   [[nodiscard]] const Statistics& statistics() const { return context_.statistics; }
   [[nodiscard]] ClientMemory& memory() { return memory_; }
+  [[nodiscard]] const SlowLog& slow_log() const { return context_.slow_log; }
   [[nodiscard]] port::Network& network() { return network_; }
 
  private:
@@ -228,6 +233,7 @@ class Server::Impl final : public ConnectionOwner {
 
   port::Network& network_;
   ClientMemory memory_;
+  Admission own_admission_;
   Channels own_channels_;
   Tracking own_tracking_;
   ServerContext context_;
@@ -281,5 +287,16 @@ void Server::change_password(std::string password) { impl_->change_password(std:
 const Statistics& Server::statistics() const { return impl_->statistics(); }
 
 ClientMemory& Server::memory() { return impl_->memory(); }
+
+std::vector<SlowCommandRecord> Server::slow_commands() const {
+  std::vector<SlowCommandRecord> records;
+  for (const SlowLog::Entry& entry : impl_->slow_log().entries()) {
+    records.push_back({.name = spec_of(entry.command).name,
+                       .database = entry.database,
+                       .unix_seconds = entry.unix_seconds,
+                       .microseconds = entry.microseconds});
+  }
+  return records;
+}
 
 }  // namespace ostraka::gateway::resp

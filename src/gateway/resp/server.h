@@ -18,8 +18,17 @@
 
 #include <memory>
 #include <string>
+#include <vector>
 
 namespace ostraka::gateway::resp {
+
+// An entry of the slow log without its arguments, which not every operator may see.
+struct SlowCommandRecord {
+  std::string_view name;
+  std::uint32_t database = 0;
+  std::int64_t unix_seconds = 0;
+  std::int64_t microseconds = 0;
+};
 
 class Server {
  public:
@@ -62,6 +71,7 @@ class Server {
   void change_password(std::string password);
 
   [[nodiscard]] const Statistics& statistics() const;
+  [[nodiscard]] std::vector<SlowCommandRecord> slow_commands() const;
   // The client memory budget. Other front ends of the node may share it.
   [[nodiscard]] ClientMemory& memory();
 

@@ -17,7 +17,7 @@ bool Statistics::count_error(std::string_view reply) {
     return false;
   }
   ++error_replies;
-  const std::string_view prefix = reply.substr(1, reply.find_first_of(" \r") - 1);
+  const std::string_view prefix = error_prefix_of(reply);
   if (const auto known = errors_by_prefix.find(prefix); known != errors_by_prefix.end()) {
     ++known->second;
   } else {

@@ -24,10 +24,13 @@ struct CommandStatistics {
   std::uint64_t rejected = 0;                   // refused before execution: arity, authentication …
   std::uint64_t failed = 0;                     // answered with an error
   std::unique_ptr<base::Histogram> latency_ns;  // null until the first call
-  // Excludes the time spent waiting for other commands (Statistics::counted_until), or for other
-  // nodes and disks (Options::turn_began).
-  base::Duration own_time;
+  base::Duration own_time;                      // see Admission::take_cpu_time()
 };
+
+// The first word of an encoded error reply.
+[[nodiscard]] inline std::string_view error_prefix_of(std::string_view reply) {
+  return reply.substr(1, reply.find_first_of(" \r") - 1);
+}
 
 struct Statistics {
   std::array<CommandStatistics, kCommandCount> commands;
@@ -48,9 +51,6 @@ struct Statistics {
   std::uint64_t bytes_out = 0;
   std::uint64_t reads = 0;  // socket reads that delivered those bytes
   std::uint64_t writes = 0;
-  // When the last command ended. Each interval is charged only to the next command that ends;
-  // otherwise every command of a long pipeline would be charged the time of the whole pipeline.
-  base::Instant counted_until;
 
   [[nodiscard]] CommandStatistics& of(CommandId id) {
     return commands[static_cast<std::size_t>(id)];

@@ -118,7 +118,13 @@ void EtcdEndpoint::follow_directory() {
                                                    [this] { return why_unavailable(); });
     listening = unavailable_->listen(listener_, address());
   } else {
-    serving_ = std::make_unique<Serving>(node_, host_parts(), parts_.options);
+    gateway::etcd_api::ServerOptions options = parts_.options;
+    gateway::KeyspaceAccount& account =
+        node_.admission.account(node_.parts.router()->map().keyspace(wanted)->database);
+    options.transport.admission = &node_.admission;
+    options.transport.account = &account;
+    options.services.is_full = [&account] { return account.is_full(); };
+    serving_ = std::make_unique<Serving>(node_, host_parts(), options);
     listening = serving_->server.listen(listener_, address());
     node_.log(LogLevel::info,
               fmt::format("serving the etcd keyspace '{}' on {}", parts_.name, address()));

@@ -15,6 +15,7 @@
 #include "cluster/rate_limited_log.h"
 #include "cluster/rpc/admin_service.h"
 #include "cluster/standby/service.h"
+#include "gateway/admission/admission.h"
 #include "gateway/http/server.h"
 #include "node/front_end.h"
 #include "node/node.h"
@@ -34,6 +35,7 @@ namespace ostraka::node {
 class AccessSync;     // node/access/access_sync.h
 class AuditLog;       // node/access/audit_log.h
 class CopyGuard;      // node/peers/copy_guard.h
+class NodeMonitor;    // node/monitoring/node_monitor.h
 class ForkIsolation;  // node/fork/fork_isolation.h
 
 inline constexpr model::ShardId kShard = model::kMetaShard;
@@ -63,6 +65,7 @@ struct Components {
   std::unique_ptr<cluster::AdminService> admin;
   std::unique_ptr<cluster::ConsistencyChecks> checks;
   std::unique_ptr<cluster::ClusterVersionUpgrade> version;
+  std::shared_ptr<NodeMonitor> monitor;
   std::unique_ptr<gateway::http::Server> http;
 
   // Null before it exists.
@@ -113,6 +116,7 @@ struct NodeContext {
   const protocol::Engine* engine = nullptr;  // once the identity is known
   base::Instant started_at;
   admin::ReplicaCounters closed_replicas;
+  gateway::Admission admission{environment.executor, options.redis.turn_began};
   Components parts;
   std::string http_tls;  // the HTTPS address; empty: none
   cluster::RateLimitedLog rate_limited_log{environment.executor, environment.log};

@@ -18,6 +18,7 @@
 #include "node/lifecycle/standby_parts.h"
 #include "node/lifecycle/startup_reserve.h"
 #include "node/lifecycle/stopping.h"
+#include "node/monitoring/node_monitor.h"
 #include "node/peers/copy_guard.h"
 #include "node/recovery/contribution.h"
 #include "node/redis/redis_front_end.h"
@@ -351,6 +352,7 @@ void Node::Impl::build_access_control() {
 
 void Node::Impl::build_parts() {
   Components& parts = context_.parts;
+  parts.monitor = std::make_shared<NodeMonitor>(context_);
   build_access_control();
   auto redis = std::make_unique<RedisFrontEnd>(context_);
   redis_ = redis.get();
@@ -458,7 +460,7 @@ void Node::Impl::build_cluster_management(const StoreHooks& hooks) {
                                    .cluster = context_.identity.cluster,
                                    .engine = *context_.engine,
                                    .origin = context_.origin},
-      [this] { return admin::local_status_json(reporting_.node_facts()); });
+      [this](std::string_view report) { return reporting_.local_report(report); });
 }
 
 void Node::Impl::start_consistency_checks() {

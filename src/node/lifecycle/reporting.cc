@@ -4,9 +4,12 @@
 #include "cluster/admin/status/leaderless_metrics.h"
 #include "cluster/admin/views/standby_view.h"
 #include "cluster/directory/primary_backup_shards.h"
+#include "cluster/json_text.h"
 #include "cluster/membership/members.h"
 #include "cluster/shared_storage/shared_storage_service.h"
 #include "node/access/audit_log.h"
+#include "node/monitoring/findings.h"
+#include "node/monitoring/node_monitor.h"
 #include "node/peers/copy_guard.h"
 #include "node/peers/peer_monitor.h"
 
@@ -25,15 +28,11 @@ namespace {
 struct Gathering {
   std::vector<admin::NodeAnswer> answers;
   std::size_t missing = 0;
-  std::string leader;
-  std::string waiting_for;
-  standby::RoleRecord standby_role;
-  std::move_only_function<void(std::string)> on_done;
+  std::move_only_function<void(const std::vector<admin::NodeAnswer>&)> on_done;
 
   void one_less() {
     if (--missing == 0) {
-      on_done(admin::with_standby_role(standby_role,
-                                       admin::cluster_status_json(leader, answers, waiting_for)));
+      on_done(answers);
     }
   }
 };
@@ -122,6 +121,8 @@ void Reporting::append_metrics(base::MetricsText& out) const {
     admin::add_leaderless_metrics(agent->leaderless().status(), agent->router().map(), out);
   }
   if (node_.parts.checks != nullptr) {
+    admin::add_health_metrics(findings_of(node_, facts), out);
+    admin::add_usage_metrics(node_.parts.monitor->usage(), out);
     admin::add_backup_metrics(*node_.parts.store, out);
     node_.parts.checks->append_metrics(out);
     out.counter({"ostraka_peer_copies_total",
@@ -142,15 +143,65 @@ void Reporting::append_metrics(base::MetricsText& out) const {
   node_.environment.process.append_metrics(out);
 }
 
+nlohmann::ordered_json Reporting::slow_commands() const {
+  auto commands = nlohmann::ordered_json::array();
+  for (const std::unique_ptr<FrontEnd>& front_end : node_.parts.front_ends) {
+    for (const gateway::resp::SlowCommandRecord& slow : front_end->slow_commands()) {
+      commands.push_back({{"command", slow.name},
+                          {"keyspace", node_.parts.monitor->name_of_database(slow.database)},
+                          {"at_ms", slow.unix_seconds * 1000},
+                          {"took_ms", static_cast<double>(slow.microseconds) / 1000}});
+    }
+  }
+  return {{"commands", std::move(commands)}};
+}
+
+std::string Reporting::local_report(std::string_view report) const {
+  if (report.empty()) {
+    return admin::local_status_json(node_facts());
+  }
+  const NodeMonitor& monitor = *node_.parts.monitor;
+  if (report == "health") {
+    return cluster::to_text(admin::local_health(findings_of(node_, node_facts()), monitor.links()));
+  }
+  return cluster::to_text(report == "usage" ? monitor.history().recent_usage()
+                          : report == "slow"
+                              ? slow_commands()
+                              : monitor.history().history(report.substr(report.find('/') + 1)));
+}
+
 void Reporting::cluster_status(std::move_only_function<void(std::string)> on_done) {
+  const admin::NodeFacts own = node_facts();
+  ask_members({}, [leader = own.leader_name, waiting_for = own.waiting_for,
+                   role = node_.parts.standby == nullptr ? standby::RoleRecord()
+                                                         : node_.parts.standby->record(),
+                   done =
+                       std::move(on_done)](const std::vector<admin::NodeAnswer>& answers) mutable {
+    done(admin::with_standby_role(role, admin::cluster_status_json(leader, answers, waiting_for)));
+  });
+}
+
+void Reporting::gather(const std::string& report,
+                       std::move_only_function<void(std::span<const admin::NodeReply>)> on_done) {
+  ask_members(report, [done = std::move(on_done)](
+                          const std::vector<admin::NodeAnswer>& answers) mutable {
+    constexpr int kReportNesting = 4;
+    std::vector<admin::NodeReply> replies;
+    for (const admin::NodeAnswer& answer : answers) {
+      auto body = cluster::parse_flat(answer.json.value_or("null"), kReportNesting);
+      replies.push_back({.name = answer.member.name,
+                         .is_reachable = answer.json.has_value() || answer.is_older_release,
+                         .body = body.is_object() ? std::move(body) : nlohmann::ordered_json()});
+    }
+    done(replies);
+  });
+}
+
+void Reporting::ask_members(
+    std::string_view report,
+    std::move_only_function<void(const std::vector<admin::NodeAnswer>&)> on_done) {
   auto gathering = std::make_shared<Gathering>();
   gathering->on_done = std::move(on_done);
-  const admin::NodeFacts own = node_facts();
-  gathering->leader = own.leader_name;
-  gathering->waiting_for = own.waiting_for;
-  if (node_.parts.standby != nullptr) {
-    gathering->standby_role = node_.parts.standby->record();
-  }
   cluster::AdminService* admin = node_.parts.admin.get();
   const model::Configuration* configuration = admin == nullptr ? nullptr : admin->configuration();
   const model::Configuration& now =
@@ -163,14 +214,17 @@ void Reporting::cluster_status(std::move_only_function<void(std::string)> on_don
   gathering->missing = gathering->answers.size() + 1;
   for (std::size_t i = 0; i < gathering->answers.size(); ++i) {
     if (gathering->answers[i].member.id == node_.identity.node) {
-      gathering->answers[i].json = admin::local_status_json(own);
+      gathering->answers[i].json = local_report(report);
       gathering->one_less();
       continue;
     }
-    admin->request_status(gathering->answers[i].member.id,
+    admin->request_status(gathering->answers[i].member.id, report,
                           [gathering, i](base::Result<std::string> answer) {
                             if (answer.has_value()) {
                               gathering->answers[i].json = std::move(*answer);
+                            } else {
+                              gathering->answers[i].is_older_release =
+                                  answer.error().code == base::ErrorCode::malformed;
                             }
                             gathering->one_less();
                           });

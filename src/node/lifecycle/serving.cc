@@ -4,6 +4,7 @@
 #include "node/access/access_sync.h"
 #include "node/fork/fork_isolation.h"
 #include "node/lifecycle/seed_answers.h"
+#include "node/monitoring/node_monitor.h"
 #include "node/peers/copy_guard.h"
 #include "replication/replica/membership_target.h"
 
@@ -301,6 +302,7 @@ void Serving::on_directory(const model::Directory& directory) {
 
 void Serving::on_routed() {
   node_.parts.control_plane->on_routed();
+  node_.parts.monitor->apply_limits();
   node_.parts.standby->on_cluster_changed();
   node_.parts.sites->on_cluster_changed();
   const bool is_migrating = node_.parts.control_plane->is_migrating();
@@ -323,6 +325,7 @@ void Serving::run_housekeeping() {
   node_.parts.fork->tick();
   node_.parts.copies->tick();
   node_.parts.access->tick();
+  node_.parts.monitor->tick();
   replica::Replica* replica = node_.replica();
   for (const std::unique_ptr<FrontEnd>& front_end : node_.parts.front_ends) {
     front_end->tick();

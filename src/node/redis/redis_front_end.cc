@@ -49,6 +49,7 @@ void RedisFrontEnd::open_scripts() {
   gateway::resp::Options options = node_.options.redis;
   options.seed = node_.prng.next();
   options.channels = &channels_;
+  options.admission = &node_.admission;
   scripts_ = std::make_unique<gateway::resp::ScriptRunner>(
       gateway::resp::ScriptRunner::Parts{
           .executor = node_.environment.executor,
@@ -96,6 +97,7 @@ gateway::resp::Options RedisFrontEnd::server_options() {
   gateway::resp::Options options = node_.options.redis;
   options.seed = node_.prng.next();
   options.channels = &channels_;
+  options.admission = &node_.admission;
   options.tracking = &tracking_;
   options.changes = change_streams_.get();
   options.caches = caches_.get();
@@ -306,6 +308,15 @@ void RedisFrontEnd::add_facts(admin::NodeFacts& facts) const {
     facts.change_streams = change_streams_->status();
     caches_->add_facts(facts);
   }
+}
+
+std::vector<gateway::resp::SlowCommandRecord> RedisFrontEnd::slow_commands() const {
+  auto all = server_ == nullptr ? std::vector<gateway::resp::SlowCommandRecord>()
+                                : server_->slow_commands();
+  for (const ExtraAddress& address : extra_addresses_) {
+    std::ranges::copy(address.server->slow_commands(), std::back_inserter(all));
+  }
+  return all;
 }
 
 gateway::ClientMemory* RedisFrontEnd::client_memory() {

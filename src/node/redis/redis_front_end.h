@@ -47,6 +47,7 @@ class RedisFrontEnd final : public FrontEnd {
   void tick() override;
   void add_addresses(Addresses& addresses) const override;
   void add_facts(admin::NodeFacts& facts) const override;
+  [[nodiscard]] std::vector<gateway::resp::SlowCommandRecord> slow_commands() const override;
   [[nodiscard]] gateway::ClientMemory* client_memory() override;
   // Also accepts clients from an in-process network. Requires open().
   [[nodiscard]] base::Status serve_on(port::Network& network) {

@@ -158,7 +158,7 @@ void SentinelMonitor::ask(model::NodeId member) {
     return;
   }
   node_.parts.admin->request_status(
-      member, tasks_.guard(std::bind_front(&SentinelMonitor::on_status, this, member)));
+      member, {}, tasks_.guard(std::bind_front(&SentinelMonitor::on_status, this, member)));
 }
 
 void SentinelMonitor::on_status(model::NodeId member, const base::Result<std::string>& status) {

@@ -21,6 +21,7 @@ ostraka_module(
           compaction/rate_limit.cc
           integrity/read_errors.cc
           internal/recovery.cc
+          compaction/blob_sizes.cc
           compaction/removed_ranges.cc
     integrity/replace.cc
           memtable/merging_iterator.cc
@@ -50,6 +51,7 @@ ostraka_module(
                    internal/iterator.h
                    compaction/rate_limit.h
                    integrity/read_errors.h
+                   compaction/blob_sizes.h
                    compaction/removed_ranges.h
     integrity/replace.h
                    memtable/merging_iterator.h

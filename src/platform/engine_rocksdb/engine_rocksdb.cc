@@ -343,7 +343,6 @@ base::Result<port::VerifyProgress> RocksEngine::verify(const port::EnginePositio
              : base::Result<port::VerifyProgress>(ended());
 }
 
-// RocksDB does not attribute blob files to keys, so the range gets a proportional share of them.
 std::uint64_t RocksEngine::approximate_bytes(const port::FamilyRange& range) {
   if (!usable()) {
     return 0;
@@ -362,12 +361,45 @@ std::uint64_t RocksEngine::approximate_bytes(const port::FamilyRange& range) {
       !status.ok()) {
     return 0;
   }
+  if (database_->take_blob_refresh()) {
+    executor_.post_remote([lifetime_token = lifetime_token_] {
+      if (RocksEngine* const engine = lifetime_token->engine;
+          engine != nullptr && engine->usable()) {
+        engine->refresh_blob_sizes();
+      }
+    });
+  }
+  const BlobSizes::Estimate blobs = database_->blob_sizes(range.family).estimate(range);
   std::uint64_t tables = 0;
-  std::uint64_t values = 0;
   std::ignore = db.GetIntProperty(family, rocksdb::DB::Properties::kLiveSstFilesSize, &tables);
-  std::ignore = db.GetIntProperty(family, rocksdb::DB::Properties::kLiveBlobFileSize, &values);
   const double share = tables == 0 ? 0 : static_cast<double>(bytes) / static_cast<double>(tables);
-  return bytes + static_cast<std::uint64_t>(share * static_cast<double>(values));
+  return bytes + blobs.in_range +
+         static_cast<std::uint64_t>(share * static_cast<double>(blobs.unattributed));
+}
+
+void RocksEngine::refresh_blob_sizes() {
+  executor_.run_blocking(
+      options_.lane,
+      [database = database_] {
+        if (const Database::Use use(*database); use) {
+          database->refresh_blob_sizes();
+        }
+      },
+      [] {});
+}
+
+void RocksEngine::reclaim(const port::FamilyRange& range) {
+  if (health_ != Health::good || !location_.compactions) {
+    return;
+  }
+  executor_.run_blocking(
+      options_.lane,
+      [database = database_, range] {
+        if (const Database::Use use(*database); use) {
+          database->compaction().suggest(range);
+        }
+      },
+      [] {});
 }
 
 port::EngineStats RocksEngine::stats() {

@@ -351,6 +351,14 @@ bool Service::may_finish_change(model::KeyspaceId keyspace, std::uint64_t epoch)
   });
 }
 
+std::uint64_t Service::stored_bytes(model::KeyspaceId keyspace) const {
+  return impl_->context.environment.engine.approximate_bytes(rows_of(keyspace));
+}
+
+void Service::reclaim(model::KeyspaceId keyspace) const {
+  impl_->context.environment.engine.reclaim(rows_of(keyspace));
+}
+
 Status Service::status() const {
   const Context& context = impl_->context;
   Status status{.counters = context.counters, .keyspaces = {}};

@@ -83,6 +83,10 @@ class Service final : public router::KeyspaceServer {
   // Whether every node has reported that it has the data that it will own after this change.
   [[nodiscard]] bool may_finish_change(model::KeyspaceId keyspace, std::uint64_t epoch) const;
   [[nodiscard]] Status status() const;
+  // The approximate size on disk of this node's part of the keyspace.
+  [[nodiscard]] std::uint64_t stored_bytes(model::KeyspaceId keyspace) const;
+  // See port::Engine::reclaim().
+  void reclaim(model::KeyspaceId keyspace) const;
   // nullopt unless the keyspace uses last-writer-wins.
   [[nodiscard]] std::optional<LossWindow> loss_window(model::KeyspaceId keyspace) const;
   // How many partitions each node owns now. Empty if the keyspace is unknown.

@@ -142,8 +142,7 @@ void NodeRouter::Impl::submit(ClientSession& session, Call& call) {
   const bool fits =
       session.in_flight() == 0 || (session.bytes + size <= options.session_bytes_max &&
                                    session.in_flight() < options.session_calls_max);
-  const bool node_fits = load.calls == 0 || (load.bytes + size <= options.node_bytes_max &&
-                                             load.calls < options.node_calls_max);
+  const bool node_fits = load.has_room(options, size, session.in_flight() == 0);
   if (stopped_ || !fits || !node_fits) {
     ++counters.busy;
     call.complete(base::fail(stopped_ ? base::ErrorCode::shutting_down : base::ErrorCode::busy));

@@ -98,6 +98,18 @@ struct RouterStatus {
 struct RouterLoad {
   std::size_t calls = 0;
   std::size_t bytes = 0;
+
+  // The small call of an otherwise idle client may use a reserve above the limits, so that one
+  // keyspace's pipelines cannot make the node refuse all other keyspaces.
+  [[nodiscard]] bool has_room(const RouterOptions& options, std::size_t size,
+                              bool is_only_call) const {
+    if (calls == 0 || (bytes + size <= options.node_bytes_max && calls < options.node_calls_max)) {
+      return true;
+    }
+    return is_only_call && size <= options.node_bytes_max / 4096 &&
+           bytes + size <= options.node_bytes_max + (options.node_bytes_max / 8) &&
+           calls < options.node_calls_max + (options.node_calls_max / 8);
+  }
 };
 
 // Where the follower reads of a shard go.

@@ -58,6 +58,7 @@ class Draw {
         pauses_heartbeats_(base::Prng(seed ^ 0x7061757365).chance(1, 3)),
         has_tickets_(base::Prng(seed ^ 0x7469636b657473).chance(1, 5)),
         converts_(base::Prng(seed ^ 0x636f6e76657274).chance(1, 2)),
+        sets_limits_(base::Prng(seed ^ 0x6c696d697473).chance(1, 4)),
         model_prng_(seed ^ 0x6d6f64656c),
         has_long_lists_(model_prng_.chance(1, 3)),
         has_sentinels_(model_prng_.chance(1, 4)),
@@ -387,6 +388,9 @@ class Draw {
     if (has_log_replicas_ && log_prng_.chance(1, 2)) {
       kinds.insert(kinds.end(), 1 + (kinds.size() / 8), "log_replicas");
     }
+    if (sets_limits_) {
+      kinds.insert(kinds.end(), 1 + (kinds.size() / 8), "limits");
+    }
     line("operator 1000 {} every {} {}", kRunMs, one_of({300, 800, 2000}), fmt::join(kinds, ","));
   }
 
@@ -420,7 +424,8 @@ class Draw {
   std::int64_t reactors_;
   bool pauses_heartbeats_;
   bool has_tickets_;
-  bool converts_;          // the operator copies keyspaces into new shards
+  bool converts_;  // the operator copies keyspaces into new shards
+  bool sets_limits_;
   base::Prng model_prng_;  // separate, so that the other choices of a seed do not depend on it
   bool has_long_lists_;
   bool has_sentinels_;

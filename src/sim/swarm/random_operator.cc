@@ -43,6 +43,7 @@ RandomOperator::RandomOperator(World& world)
           {"settings", [this] { change_settings(); }},
           {"zones", [this] { place_by_zone(); }},
           {"log_replicas", [this] { change_log_replicas(); }},
+          {"limits", [this] { set_limits(); }},
           {"users", [this] { users_.change(); }},
           {"alter", [this] { alter(); }},
           {"rules", [this] { change_rules(); }},
@@ -183,6 +184,20 @@ void RandomOperator::alter() {
   send_command(
       world_, "alter", "keyspace/alter",
       fmt::format(R"({{"name":"{}",{}}})", keyspace.name, changes.at(prng_.below(changes.size()))));
+}
+
+// Only limits that slow clients down: the workloads expect that their writes are accepted.
+void RandomOperator::set_limits() {
+  if (directory_.keyspaces.empty()) {
+    return;
+  }
+  const std::string& name = directory_.keyspaces[prng_.below(directory_.keyspaces.size())].name;
+  const char* const priority = std::array{"low", "normal", "high"}.at(prng_.below(3));
+  const std::uint64_t operations = 300 * prng_.below(3);
+  const std::uint64_t bandwidth = 500'000 * prng_.below(3);
+  send_command(world_, "limits", "keyspace/alter",
+               fmt::format(R"({{"name":"{}","priority":"{}","max_ops":{},"max_bandwidth":{}}})",
+                           name, priority, operations, bandwidth));
 }
 
 // Keeps the guarantees that the keyspace's workloads check: no failover loses a write unless the

@@ -48,6 +48,7 @@ class RandomOperator {
   void change_settings();
   void place_by_zone();
   void change_log_replicas();
+  void set_limits();
   [[nodiscard]] std::string any_node();
   [[nodiscard]] std::string any_replica_node(const model::ShardRecord& shard);
 

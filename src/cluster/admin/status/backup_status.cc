@@ -33,9 +33,17 @@ std::optional<base::WallTime> read_backup_time(store::Store& store, base::ByteVi
 
 }  // namespace
 
+std::optional<base::WallTime> last_backup_time(store::Store& store) {
+  return read_backup_time(store, gateway::resp::kLastBackupKey);
+}
+
+bool is_restore_unfinished(store::Store& store) {
+  return read_backup_key(store, gateway::resp::kRestoringKey).has_value();
+}
+
 std::string with_backup_status(store::Store& store, std::string status) {
-  const bool is_restoring = read_backup_key(store, gateway::resp::kRestoringKey).has_value();
-  const auto last = read_backup_time(store, gateway::resp::kLastBackupKey);
+  const bool is_restoring = is_restore_unfinished(store);
+  const auto last = last_backup_time(store);
   if (!is_restoring && !last.has_value()) {
     return status;
   }
@@ -50,7 +58,7 @@ std::string with_backup_status(store::Store& store, std::string status) {
 }
 
 void add_backup_metrics(store::Store& store, base::MetricsText& out) {
-  if (const auto last = read_backup_time(store, gateway::resp::kLastBackupKey)) {
+  if (const auto last = last_backup_time(store)) {
     out.gauge({"ostraka_backup_last_timestamp_seconds",
                "Unix time of the data in the last complete backup of the whole cluster."},
               static_cast<double>(last->as_milliseconds()) / 1000);

@@ -16,6 +16,10 @@ class Store;
 
 namespace ostraka::admin {
 
+// Of the data in the last complete backup of the whole cluster.
+[[nodiscard]] std::optional<base::WallTime> last_backup_time(store::Store& store);
+[[nodiscard]] bool is_restore_unfinished(store::Store& store);
+
 // Returns `status`, a JSON object, with "unfinished_restore" and "last_backup" where they apply.
 [[nodiscard]] std::string with_backup_status(store::Store& store, std::string status);
 // Adds nothing before the first backup.

@@ -31,6 +31,10 @@ constexpr ChangeStreamGauge kChangeStreamGauges[] = {
 
 }  // namespace
 
+bool is_held_back(const StreamStatus& stream) {
+  return stream.holdup.has_value() && stream.lag >= kChangeLagWarning;
+}
+
 void add_change_stream_status(const std::string& node, std::span<const StreamStatus> streams,
                               nlohmann::ordered_json& out) {
   if (streams.empty()) {
@@ -44,7 +48,7 @@ void add_change_stream_status(const std::string& node, std::span<const StreamSta
     return;
   }
   out["changes_held_by_shard"] = slowest.holdup->shard.value();
-  if (slowest.lag >= kChangeLagWarning) {
+  if (is_held_back(slowest)) {
     out["changes_warning"] =
         fmt::format("the change stream of {} lags by {} s on {}: {}", slowest.keyspace,
                     slowest.lag.as_milliseconds() / 1000, node, slowest.holdup->to_string());

@@ -13,6 +13,9 @@
 
 namespace ostraka::admin {
 
+// A shard has delayed the stream for long enough to tell the operator.
+[[nodiscard]] bool is_held_back(const changes::StreamStatus& stream);
+
 // Describes the stream with the largest lag, because a node's status has no nested values. Adds
 // nothing without streams.
 void add_change_stream_status(const std::string& node,

@@ -33,12 +33,6 @@ const char* disk_text(const replica::Status& status) {
   return status.leader_health.slow ? "slow" : "ok";
 }
 
-// "differs": the clock disagrees with more than half of the peers, so it is probably the wrong one.
-const char* clock_text(const replica::Status& status) {
-  const auto differing = std::ranges::count_if(status.clocks, &replica::PeerClock::differs);
-  return 2 * static_cast<std::size_t>(differing) > status.clocks.size() ? "differs" : "ok";
-}
-
 using base::MetricsText;
 
 // The prefix is written out at each name so that a search for a metric finds it.
@@ -374,6 +368,11 @@ void add_addresses(const NodeFacts& facts, Json& out) {
 
 }  // namespace
 
+bool has_odd_clock_rate(const replica::Status& status) {
+  const auto differing = std::ranges::count_if(status.clocks, &replica::PeerClock::differs);
+  return 2 * static_cast<std::size_t>(differing) > status.clocks.size();
+}
+
 std::string role_text(const replica::Status& status) {
   switch (status.protocol.role) {
     case protocol::Role::learner:
@@ -407,7 +406,7 @@ std::string local_status_json(const NodeFacts& facts) {
     out["lag"] = 0;
     out["lease"] = status.lease_valid;
     out["disk"] = disk_text(status);
-    out["clock"] = clock_text(status);
+    out["clock"] = has_odd_clock_rate(status) ? "differs" : "ok";
   }
   if (facts.store.has_value()) {
     const std::optional<base::Error>& damage = facts.store->damage;

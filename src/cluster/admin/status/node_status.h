@@ -80,6 +80,8 @@ struct NodeFacts {
   cluster::ProcessUsage process;
 };
 
+// The clock disagrees with more than half of the peers, so it is probably the wrong one.
+[[nodiscard]] bool has_odd_clock_rate(const replica::Status& status);
 [[nodiscard]] std::string role_text(const replica::Status& status);
 // {"name":…,"id":…,"role":…,"term":…,"commit":…,"applied":…,"lag":…,"lease":…,"disk":…,…}
 [[nodiscard]] std::string local_status_json(const NodeFacts& facts);
@@ -87,6 +89,7 @@ struct NodeFacts {
 struct NodeAnswer {
   model::Member member;
   bool learner = false;
+  bool is_older_release = false;    // it answered, but does not know the request
   std::optional<std::string> json;  // none: the node did not answer
 };
 // {"leader":…,"engine":…,"nodes":[…],"cluster_version":…}. Lag is relative to the highest commit

@@ -100,14 +100,10 @@ Json view_of_nodes(const std::vector<model::Member>& members, const model::Direc
   for (std::size_t i = 0; i < members.size(); ++i) {
     const placement::NodeInfo& node = cluster_info.nodes[i];
     const NodeTotals& held = holdings[node.id];
-    Json row{{"name", members[i].name},
-             {"copies", held.replicas},
-             {"leads", held.leads},
-             {"operations", std::llround(held.operations)},
-             {"draining", node.draining},
-             {"reachable", node.alive},
-{"labels", node.labels},
-             {"irreplaceable", held.irreplaceable}};
+    Json row{{"name", members[i].name},   {"copies", held.replicas},
+             {"leads", held.leads},       {"operations", std::llround(held.operations)},
+             {"draining", node.draining}, {"reachable", node.alive},
+             {"labels", node.labels},     {"irreplaceable", held.irreplaceable}};
     if (!held.too_full.empty()) {
       row["no_room"] =
           placement::too_full_text({held.too_full.begin(), held.too_full.end()}, names);

@@ -39,12 +39,13 @@ Guarantees guarantees_of_consensus(int replicas) {
             .outage = "If a node fails, its shards are unavailable until it returns."};
   }
   const int majority = replicas / 2 + 1;
-  return {.write = acknowledged_by(majority, replicas),
-          .read = kReturnsLatest,
-          .loss = nothing_lost_with(std::max(replicas - majority, 1)),
-          .outage = fmt::format("If a node fails, the shards that it led pause for one election "
-                                "timeout. A shard is unavailable while fewer than {} replicas are up.",
-                                majority)};
+  return {
+      .write = acknowledged_by(majority, replicas),
+      .read = kReturnsLatest,
+      .loss = nothing_lost_with(std::max(replicas - majority, 1)),
+      .outage = fmt::format("If a node fails, the shards that it led pause for one election "
+                            "timeout. A shard is unavailable while fewer than {} replicas are up.",
+                            majority)};
 }
 
 Guarantees guarantees_of_backups(int replicas, const model::Replication& chosen) {
@@ -83,16 +84,17 @@ Guarantees guarantees_of_backups(int replicas, const model::Replication& chosen)
 }
 
 Guarantees guarantees_of_chain(int replicas) {
-  return {.write = fmt::format("A write is acknowledged when all {} replicas have it on disk. While "
-                               "replicas are down, the chain is shorter, down to the head alone.",
-                               replicas),
-          .read = kReturnsLatest,
-          .loss = nothing_lost_with(replicas - 1) +
-                  " Writes that a shorter chain acknowledged are lost if all its disks are lost "
-                  "before another replica has caught up.",
-          .outage = fmt::format(
-              "If a node fails, its shards pause until their chains exclude it. {} {}", kFailover,
-              kNoSuccessor)};
+  return {
+      .write = fmt::format("A write is acknowledged when all {} replicas have it on disk. While "
+                           "replicas are down, the chain is shorter, down to the head alone.",
+                           replicas),
+      .read = kReturnsLatest,
+      .loss = nothing_lost_with(replicas - 1) +
+              " Writes that a shorter chain acknowledged are lost if all its disks are lost "
+              "before another replica has caught up.",
+      .outage =
+          fmt::format("If a node fails, its shards pause until their chains exclude it. {} {}",
+                      kFailover, kNoSuccessor)};
 }
 
 Guarantees guarantees_of_quorums(int replicas, const model::Replication& chosen) {
@@ -100,13 +102,15 @@ Guarantees guarantees_of_quorums(int replicas, const model::Replication& chosen)
   const int writes = chosen.write_quorum;
   const std::string overlap =
       reads + writes > replicas
-          ? fmt::format("A read sees every write that was acknowledged before it began, because "
-                        "R + W > N ({} + {} > {}). It can miss a write if a fallback replica served "
-                        "either request. Reads are not linearizable.",
-                        reads, writes, replicas)
-          : fmt::format("A read can miss an acknowledged write, even the client's own, because "
-                        "R + W <= N ({} + {} <= {}). The replicas converge later.",
-                        reads, writes, replicas);
+          ? fmt::format(
+                "A read sees every write that was acknowledged before it began, because "
+                "R + W > N ({} + {} > {}). It can miss a write if a fallback replica served "
+                "either request. Reads are not linearizable.",
+                reads, writes, replicas)
+          : fmt::format(
+                "A read can miss an acknowledged write, even the client's own, because "
+                "R + W <= N ({} + {} <= {}). The replicas converge later.",
+                reads, writes, replicas);
   const char* const conflicts =
       chosen.conflicts == model::ConflictRule::siblings
           ? "Concurrent writes are all kept, as siblings."
@@ -117,10 +121,11 @@ Guarantees guarantees_of_quorums(int replicas, const model::Replication& chosen)
           .loss = writes == 1 ? "If a node loses its disk, the writes that only it had are lost."
                               : nothing_lost_with(writes - 1),
           .outage = spare < 0 ? "All reads or all writes fail until the cluster has more nodes."
-                    : spare == 0 ? "If a node fails, reads or writes of its keys fail, unless a "
-                                   "fallback replica serves them."
-                                 : fmt::format("A key stays available while at most {} {} down.",
-                                               describe_replica_count(spare), spare == 1 ? "is" : "are")};
+                    : spare == 0
+                        ? "If a node fails, reads or writes of its keys fail, unless a "
+                          "fallback replica serves them."
+                        : fmt::format("A key stays available while at most {} {} down.",
+                                      describe_replica_count(spare), spare == 1 ? "is" : "are")};
 }
 
 // Adds what depends on the protocol and on other sites.
@@ -130,8 +135,9 @@ Guarantees as_served_to_clients(Guarantees local, const model::KeyspaceRecord& k
   }
   if (keyspace.sites.is_multi_leader()) {
     local.write += " Other sites receive it later.";
-    local.read = "A read returns the latest write at this site, merged with the writes that have "
-                 "arrived from other sites.";
+    local.read =
+        "A read returns the latest write at this site, merged with the writes that have "
+        "arrived from other sites.";
     local.loss += " If this whole site is lost, so are the writes that no other site has received.";
   }
   return local;
@@ -228,7 +234,8 @@ Guarantees guarantees_of(const model::KeyspaceRecord& keyspace) {
   if (2 * keyspace.replicas < voters) {
     guarantees.loss += " This requires that the store keeps its objects.";
     guarantees.outage =
-        "If a node fails, the shards that it led pause until another node has loaded their " "checkpoints from the store.";
+        "If a node fails, the shards that it led pause until another node has loaded their "
+        "checkpoints from the store.";
   }
   return as_served_to_clients(std::move(guarantees), keyspace);
 }
@@ -243,9 +250,10 @@ Guarantees guarantees_of(const model::KeyspaceRecord& keyspace, int voters) {
   // A single replica gives the same guarantees under every log-based replication kind.
   const bool has_log = model::descriptor_of(keyspace.replication).has_shards;
   Guarantees guarantees = has_log && voters <= 1
-                            ? as_served_to_clients(guarantees_of_consensus(1), keyspace)
-                            : guarantees_of(as_it_is);
-  guarantees.write += fmt::format(" The keyspace should have {} replicas.", model::voter_count_of(keyspace));
+                              ? as_served_to_clients(guarantees_of_consensus(1), keyspace)
+                              : guarantees_of(as_it_is);
+  guarantees.write +=
+      fmt::format(" The keyspace should have {} replicas.", model::voter_count_of(keyspace));
   return guarantees;
 }
 

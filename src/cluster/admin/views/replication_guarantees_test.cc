@@ -131,7 +131,8 @@ TEST(ReplicationGuarantees, FollowFromTheNumbers) {
   EXPECT_THAT(of("primary-backup", R"(,"replicas":4,"sync":1)").write, HasSubstr("1 of its 3"));
   EXPECT_THAT(of("primary-backup", R"(,"mode":"performance")").loss, HasSubstr("last writes"));
   EXPECT_THAT(of("leaderless", "").read, HasSubstr("R + W > N (2 + 2 > 3)"));
-  EXPECT_THAT(of("leaderless", R"(,"read_quorum":1)").read, HasSubstr("can miss an acknowledged write"));
+  EXPECT_THAT(of("leaderless", R"(,"read_quorum":1)").read,
+              HasSubstr("can miss an acknowledged write"));
   EXPECT_THAT(of("leaderless", R"(,"write_quorum":1)").loss, HasSubstr("only it had"));
 }
 
@@ -164,8 +165,10 @@ TEST(ReplicationGuarantees, AreThoseOfTheShardWithTheFewestVoters) {
     return view_of(keyspace, directory, {}, cluster_info, name_of)["promises"].dump();
   };
   EXPECT_THAT(shown("consensus", {3, 3}), HasSubstr(R"(2 of 3 replicas have it on disk.")"));
-  EXPECT_THAT(shown("consensus", {3, 1, 3}), HasSubstr("the only replica has it on disk. The keyspace should have 3"));
-  EXPECT_THAT(shown("consensus", {2}), HasSubstr("2 of 2 replicas have it on disk. The keyspace should have 3"));
+  EXPECT_THAT(shown("consensus", {3, 1, 3}),
+              HasSubstr("the only replica has it on disk. The keyspace should have 3"));
+  EXPECT_THAT(shown("consensus", {2}),
+              HasSubstr("2 of 2 replicas have it on disk. The keyspace should have 3"));
   EXPECT_THAT(shown("consensus", {2}), HasSubstr("at most 1 replica"));
   for (const char* kind : {"consensus", "primary-backup", "chain"}) {
     EXPECT_THAT(shown(kind, {1}), HasSubstr("all keys of its shards")) << kind;

@@ -52,6 +52,25 @@ Outcome outcome_of(const base::Result<std::string>& results, bool is_write) {
   return refused;
 }
 
+// NOLINTNEXTLINE(misc-no-recursion): the decoder limits the depth
+bool has_put(const etcd::TxnRequest& txn) {
+  const auto puts = [](const etcd::RequestOp& operation) {  // NOLINT(misc-no-recursion)
+    const auto* const nested = std::get_if<etcd::TxnRequest>(&operation.request);
+    return nested != nullptr ? has_put(*nested)
+                             : std::holds_alternative<etcd::PutRequest>(operation.request);
+  };
+  return std::ranges::any_of(txn.success, puts) || std::ranges::any_of(txn.failure, puts);
+}
+
+// The requests that etcd refuses above its quota.
+bool adds_data(const etcd::Command& command) {
+  if (command.kind == etcd::CommandKind::txn) {
+    const auto txn = etcd::decode<etcd::TxnRequest>(command.request);
+    return txn.has_value() && has_put(*txn);
+  }
+  return command.kind == etcd::CommandKind::put || command.kind == etcd::CommandKind::lease_grant;
+}
+
 Outcome refusal_of_standby() {
   return {.status = {.code = grpc::Code::failed_precondition,
                      .message = "ostraka: this cluster is a standby, so a linearizable read could "
@@ -123,7 +142,11 @@ class KeyspaceClient::Impl : public std::enable_shared_from_this<Impl> {
       }
     }
     auto ticket = std::make_unique<Ticket>(request, std::move(on_outcome));
-    submit(request);
+    if (!request.read_only && options_.is_full() && adds_data(command)) {
+      request.complete(base::fail(base::ErrorCode::disk_full));
+    } else {
+      submit(request);
+    }
     return ticket;
   }
 

@@ -42,6 +42,11 @@ class Connection final : public port::StreamHandler, public MemoryConsumer {
   // When the latest bytes arrived. It saves each call a reading of the clock.
   [[nodiscard]] base::Instant received_at() const { return received_at_; }
 
+  // Counts the connection in the account from its first call on. Returns false at the limit.
+  [[nodiscard]] bool join(KeyspaceAccount& account) {
+    return membership_.is_set() || account.join(membership_);
+  }
+
   // These do nothing once the connection is closed.
   void write(base::ByteView bytes);
   void write(base::Buffer buffer);
@@ -70,6 +75,7 @@ class Connection final : public port::StreamHandler, public MemoryConsumer {
   std::unique_ptr<port::Stream> stream_;  // null: closed
   std::string common_name_;
   std::optional<MemoryShare> share_;
+  CountedIn membership_;
   base::Instant accepted_at_;
   base::Instant received_at_;
   base::Instant queued_at_;  // when the socket's queue last stopped being empty

@@ -3,22 +3,42 @@
 #include "base/assert.h"
 #include "gateway/grpc/internal/connection.h"
 
+#include <algorithm>
+#include <array>
 #include <optional>
 #include <utility>
 
 namespace ostraka::gateway::grpc {
 
+namespace {
+
+// By the number of the code.
+constexpr std::array kCodeNames{
+    "OK",       "Canceled",       "Unknown",          "InvalidArgument",   "DeadlineExceeded",
+    "NotFound", "AlreadyExists",  "PermissionDenied", "ResourceExhausted", "FailedPrecondition",
+    "Aborted",  "OutOfRange",     "Unimplemented",    "Internal",          "Unavailable",
+    "DataLoss", "Unauthenticated"};
+
+}  // namespace
+
 ServerCall::ServerCall(Exchange& exchange, const Method& method)
     : exchange_(exchange),
       context_(exchange.connection().context()),
       method_(method),
-      began_at_(exchange.connection().received_at()) {}
+      began_at_(exchange.connection().received_at()),
+      account_(method.admitted_as.has_value() ? context_.options.account : nullptr),
+      admitted_at_(began_at_) {}
 
 ServerCall::~ServerCall() {
   OSTRAKA_ASSERT(handler_ == nullptr, "the subclass has destroyed the handler");
 }
 
 void ServerCall::destroy_handler() {
+  // A client gives up before the server's timeout, so that is how an outage shows.
+  constexpr base::Duration kAbandonedAfter = base::Duration::seconds(1);
+  if (flight_.is_set() && context_.executor.now() - admitted_at_ >= kAbandonedAfter) {
+    count_answer({.code = Code::deadline_exceeded});
+  }
   if (!std::exchange(is_finished_, true) && is_started_) {
     --context_.stats.open_calls;
   }
@@ -36,6 +56,10 @@ void ServerCall::start() {
   }
   if (context_.drain_message.has_value() && is_streaming()) {
     on_drain();
+    return;
+  }
+  if (account_ != nullptr && !exchange_.connection().join(*account_)) {
+    refuse({Code::resource_exhausted, "ostraka: too many connections use this keyspace"});
     return;
   }
   is_started_ = true;
@@ -67,6 +91,11 @@ void ServerCall::send(base::ByteView message) {
     finish({Code::resource_exhausted, "grpc: the response exceeds 2 GiB"});
     return;
   }
+  if (account_ != nullptr) {
+    sent_bytes_ += message.size();
+  } else if (KeyspaceAccount* const account = context_.options.account) {
+    account->usage().sent_bytes += message.size();  // watch events, which never wait
+  }
   write_message(message);
   awaits_writable_ = awaits_writable_ || !exchange_.is_writable();
 }
@@ -81,6 +110,10 @@ void ServerCall::finish(const Status& status) {
   if (std::exchange(is_finished_, true)) {
     return;
   }
+  stop_waiting();
+  if (flight_.is_set()) {
+    count_answer(status);
+  }
   if (is_started_) {
     --context_.stats.open_calls;
     context_.stats.failed_calls += status.code == Code::ok ? 0 : 1;
@@ -89,6 +122,37 @@ void ServerCall::finish(const Status& status) {
   if (exchange_.connection().is_open()) {
     write_status(status);
     exchange_.wake();
+  }
+}
+
+// A waiting call keeps its request, but not its share of the connection's flow-control window,
+// which the client's lease renewals need.
+bool ServerCall::awaits_admission() {
+  if (account_ == nullptr || has_request_ || !account_->is_regulated() ||
+      context_.drain_message.has_value()) {
+    stop_waiting();
+    return false;
+  }
+  admitted_at_ = context_.executor.now();
+  return !account_->admits(*this);
+}
+
+void ServerCall::begin_request(std::size_t bytes) {
+  has_request_ = true;
+  if (account_ != nullptr) {
+    account_->on_request(bytes);
+    account_->begin_flight(flight_);
+  }
+}
+
+void ServerCall::count_answer(const Status& status) {
+  const base::Instant now = context_.executor.now();
+  const base::Duration took = std::max(now - admitted_at_, base::Duration());
+  account_->end_flight(flight_, *method_.admitted_as, now, took);
+  account_->on_reply(sent_bytes_, took, context_.options.admission->take_cpu_time(now, took));
+  if (status.code != Code::ok) {
+    account_->on_error(kCodeNames.at(static_cast<std::size_t>(status.code)),
+                       status.code == Code::unavailable || status.code == Code::deadline_exceeded);
   }
 }
 
@@ -145,11 +209,14 @@ void ServerCall::deliver(base::ByteView& in) {
     if (is_satisfied) {
       in = {};
     }
+    if ((!in.empty() || has_body_ended_) && awaits_admission()) {
+      return;
+    }
     const NextMessage next = is_satisfied ? std::nullopt : next_request(in, has_body_ended_);
     if (!next.has_value()) {
       refuse(next.error());
     } else if (next->has_value()) {
-      has_request_ = true;
+      begin_request((*next)->size());
       handler_->on_message(**next);
     } else if (has_body_ended_) {
       end_input(!in.empty());
@@ -175,7 +242,8 @@ void ServerCall::check_time(base::Instant now) {
   if (!is_active()) {
     return;
   }
-  const bool awaits_request = !method_.streams_requests && !has_request_ && !is_paused_;
+  const bool awaits_request =
+      !method_.streams_requests && !has_request_ && !is_paused_ && !is_waiting();
   if (now >= deadline_) {
     finish({Code::deadline_exceeded, "context deadline exceeded"});
   } else if (awaits_request && now - began_at_ > context_.options.request_timeout) {
@@ -186,6 +254,8 @@ void ServerCall::check_time(base::Instant now) {
 void ServerCall::on_drain() {
   if (is_streaming()) {
     finish({Code::unavailable, *context_.drain_message});
+  } else if (is_waiting()) {
+    exchange_.wake();
   }
 }
 

@@ -17,7 +17,7 @@
 
 namespace ostraka::gateway::grpc {
 
-class ServerCall : public Call, public ExchangeHandler {
+class ServerCall : public Call, public ExchangeHandler, private Waiter {
  public:
   ServerCall(Exchange& exchange, const Method& method);
   ~ServerCall() override;
@@ -63,6 +63,14 @@ class ServerCall : public Call, public ExchangeHandler {
   }
   void notify_observer(const Status* status) const;
   void refuse(const Status& status);
+  void on_turn() final {
+    if (is_active()) {
+      exchange_.wake();
+    }
+  }
+  [[nodiscard]] bool awaits_admission();
+  void begin_request(std::size_t bytes);
+  void count_answer(const Status& status);
   void read_input(base::ByteView arrived);
   void deliver(base::ByteView& in);
   void end_input(bool has_partial_message);
@@ -71,6 +79,10 @@ class ServerCall : public Call, public ExchangeHandler {
   Context& context_;
   const Method& method_;
   base::Instant began_at_;
+  KeyspaceAccount* const account_;  // null if the method is not admitted
+  base::Instant admitted_at_;
+  CountedIn flight_;
+  std::size_t sent_bytes_ = 0;
   base::Instant deadline_ = base::Instant::never();
   std::string target_;
   ByteQueue input_;

@@ -321,6 +321,8 @@ TEST_F(UsersTest, AreShownAsRedisShowsThem) {
   EXPECT_NE(client->command("ACL SETUSER app on").find("--aclfile"), std::string::npos);
   EXPECT_EQ(client->command("CLIENT KILL USER nobody"), "-ERR No such user 'nobody'\r\n");
   const auto app = login("app");
+  EXPECT_EQ(app->command("ACL DRYRUN app GET app:1"), "+OK\r\n");
+  EXPECT_TRUE(app->command("ACL DRYRUN default GET b").starts_with("-NOPERM"));
   EXPECT_EQ(client->command("CLIENT KILL USER app"), ":1\r\n");
   EXPECT_TRUE(app->is_closed());
 }

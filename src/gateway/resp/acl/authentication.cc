@@ -118,6 +118,10 @@ std::string_view user_name_of(const ClientState& client) {
 
 std::string permission_error(ServerContext& server, const ClientState& client,
                              const CommandSpec& spec, Arguments args) {
+  // The console asks this to offer only what its user may do.
+  if (spec.id == CommandId::acl_dryrun && args[2] == client.user->name) {
+    return {};
+  }
   // A queued command may follow a queued SELECT, so EXEC checks its database.
   const SelectedDatabase* const selected = client.transaction.active ? nullptr : &client.database;
   const auth::MissingPermission missing =

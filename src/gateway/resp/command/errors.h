@@ -43,6 +43,8 @@ inline constexpr std::string_view kBadResults =
     "ERR internal error: results that do not fit the command";
 inline constexpr std::string_view kTooManyConflicts =
     "BUSY the keys of this command kept changing while it ran, try again";
+inline constexpr std::string_view kKeyspaceFull =
+    "OOM command not allowed when the keyspace is above its --max-size";
 inline constexpr std::string_view kNoAuth = "NOAUTH Authentication required.";
 inline constexpr std::string_view kWrongPass =
     "WRONGPASS invalid username-password pair or user is disabled.";

@@ -11,6 +11,7 @@
 #include "gateway/resp/txn/transaction_plan.h"
 
 #include <algorithm>
+#include <array>
 #include <utility>
 #include <vector>
 
@@ -22,6 +23,7 @@ CommandPipeline::CommandPipeline(const ConnectionContext& context, SlotPool& poo
       socket_(context.socket),
       request_(context.request),
       host_(context.host),
+      admission_(*server_.options.admission),
       pipeline_(pool),
       // Redis Cluster clients spread a pipeline over nodes, so they cannot rely on its order.
       session_(server_.options.cluster == nullptr ? server_.router.open_ordered_session()
@@ -38,6 +40,7 @@ void CommandPipeline::submit(Slot& slot, base::Buffer command, bool read_only) {
   submitted_ = nullptr;
   // The call may have completed already, and the slot may have been reused.
   if (pipeline_.is_last(slot) && !slot.done) {
+    slot.account->begin_flight(slot.flight);
     keep_request(slot);
   }
 }
@@ -87,7 +90,7 @@ void CommandPipeline::render(Slot& slot, const base::Result<base::ByteView>& res
     reply.error("ERR the reply is larger than a client may be sent");
   } else {
     if (slot.read_only) {
-      count_keyspace_hits(slot.command.view(), *results, server_.statistics);
+      count_hits(slot, count_keyspace_hits(slot.command.view(), *results));
       if (codec::begins_with_nil(*results)) {
         publish_missed_events(server_.channels, client_.database.number, slot.command.view());
       }
@@ -188,7 +191,7 @@ void CommandPipeline::reject(const CommandSpec* spec, std::string_view error) {
   } else {
     writer.error(error);
   }
-  server_.statistics.count_error(reply);
+  count_error(*charged_, reply);
   reply_in_order(reply);
 }
 
@@ -205,7 +208,7 @@ void CommandPipeline::refuse_busy(const CommandSpec& spec) {
   }
   client_.last = {.id = spec.id, .failure = base::Certainty::definite};
   ++server_.statistics.of(spec.id).rejected;
-  server_.statistics.count_error(kReply);
+  count_error(*charged_, kReply);
   reply_in_order(kReply);
 }
 
@@ -222,8 +225,16 @@ void CommandPipeline::reply_in_order(std::string_view encoded_reply) {
   slot.done = true;
 }
 
-base::Duration CommandPipeline::count_calls(CommandId id, base::Instant started,
-                                            std::size_t count) {
+void CommandPipeline::count_error(KeyspaceAccount& account, std::string_view reply) {
+  static constexpr std::array<std::string_view, 8> kUnavailable{
+      "TRYAGAIN", "UNKNOWN", "NOLEADER", "NOQUORUM", "BUSY", "STOREDOWN", "DISKFULL", "LOADING"};
+  server_.statistics.count_error(reply);
+  const std::string_view code = error_prefix_of(reply);
+  account.on_error(code, std::ranges::find(kUnavailable, code) != kUnavailable.end());
+}
+
+base::Duration CommandPipeline::count_calls(CommandId id, base::Instant started, std::size_t count,
+                                            std::size_t reply_bytes, Slot* slot) {
   CommandStatistics& statistics = server_.statistics.of(id);
   statistics.calls += count;
   if (statistics.latency_ns == nullptr) {
@@ -232,19 +243,27 @@ base::Duration CommandPipeline::count_calls(CommandId id, base::Instant started,
   const base::Instant now = server_.executor.now();
   const base::Duration took = std::max(now - started, base::Duration());
   window_.on_answer(server_.options.connection, took, pipeline_.size());
-  base::Instant counted = std::exchange(server_.statistics.counted_until, now);
-  if (server_.options.turn_began) {
-    counted = std::max(counted, server_.options.turn_began());
+  const base::Duration cpu_time = admission_.take_cpu_time(now, took);
+  statistics.own_time = statistics.own_time + cpu_time;
+  KeyspaceAccount& account = slot == nullptr ? *charged_ : *slot->account;
+  if (slot != nullptr && slot->flight.is_set()) {
+    account.end_flight(
+        slot->flight,
+        may_write(id) || id == CommandId::exec ? CommandEffect::write : CommandEffect::read, now,
+        took);
   }
-  statistics.own_time = statistics.own_time + std::min(took, now - counted);
+  account.on_reply(reply_bytes, took, cpu_time, count);
   statistics.latency_ns->record(static_cast<std::uint64_t>(took.as_nanoseconds()), count);
   return took;
 }
 
 void CommandPipeline::account(CommandId id, base::Instant started, std::string_view reply,
-                              const Slot* slot) {
-  server_.statistics.of(id).failed += server_.statistics.count_error(reply) ? 1 : 0;
-  if (const base::Duration took = count_calls(id, started, 1); is_slow(took)) {
+                              Slot* slot) {
+  if (reply.starts_with('-')) [[unlikely]] {
+    ++server_.statistics.of(id).failed;
+    count_error(slot == nullptr ? *charged_ : *slot->account, reply);
+  }
+  if (const base::Duration took = count_calls(id, started, 1, reply.size(), slot); is_slow(took)) {
     note_slow_command(server_, client_,
                       {.id = id,
                        .took = took,

@@ -6,9 +6,11 @@
 #pragma once
 
 #include "codec/command/operation.h"
+#include "gateway/admission/admission.h"
 #include "gateway/resp/connection/connection_context.h"
 #include "gateway/resp/connection/in_flight_window.h"
 #include "gateway/resp/connection/pipeline.h"
+#include "gateway/resp/server/keyspace_hits.h"
 #include "routing/router/router.h"
 
 #include <cstddef>
@@ -48,6 +50,22 @@ class CommandPipeline {
     return (pipeline_.size() + 1) * largest_reply_;
   }
   [[nodiscard]] std::size_t largest_reply() const { return largest_reply_; }
+  // The account of the selected database.
+  [[nodiscard]] KeyspaceAccount& selected_account() {
+    if (selected_->database() != client_.database.number) [[unlikely]] {
+      membership_.reset();
+      selected_ = &admission_.account(client_.database.number);
+    }
+    return *selected_;
+  }
+  // The current request counts towards no keyspace, unless charge_request() follows.
+  void begin_request() { charged_ = &admission_.no_keyspace(); }
+  // Charges the current request to the selected database. Returns false at its connection limit.
+  [[nodiscard]] bool charge_request() {
+    charged_ = &selected_account();
+    charged_->on_request(request_.bytes.size());
+    return membership_.is_set() || charged_->join(membership_);
+  }
   // The current request has passed all checks.
   void note_accepted(CommandId id) { window_.on_command(id, request_.bytes.size()); }
 
@@ -56,6 +74,7 @@ class CommandPipeline {
     Slot& slot = pipeline_.push(host_);
     ++server_.statistics.commands_in_flight;
     slot.id = id;
+    slot.account = charged_;
     slot.protocol = client_.protocol;
     slot.is_silent = client_.is_silent();
     return slot;
@@ -89,9 +108,16 @@ class CommandPipeline {
   void reply_in_order(std::string_view encoded_reply);
 
   // Updates the statistics for a finished command. `slot` is null for the current request.
-  void account(CommandId id, base::Instant started, std::string_view reply, const Slot* slot);
-  // The part of account() that needs no reply, for `count` commands. Returns their latency.
-  base::Duration count_calls(CommandId id, base::Instant started, std::size_t count);
+  void account(CommandId id, base::Instant started, std::string_view reply, Slot* slot);
+  // The part of account() that needs only the replies' size. Returns the commands' latency.
+  base::Duration count_calls(CommandId id, base::Instant started, std::size_t count,
+                             std::size_t reply_bytes, Slot* slot);
+  void count_hits(const Slot& slot, KeyspaceHits counts) {
+    server_.statistics.keyspace_hits += counts.hits;
+    server_.statistics.keyspace_misses += counts.misses;
+    slot.account->usage().hits += counts.hits;
+    slot.account->usage().misses += counts.misses;
+  }
   [[nodiscard]] bool is_slow(base::Duration took) const {
     return took >= server_.options.slow_log_from || took >= server_.options.latency_event_from;
   }
@@ -113,6 +139,7 @@ class CommandPipeline {
     return is_alone ? always + window_.extra() : always;
   }
   void keep_request(Slot& slot);
+  void count_error(KeyspaceAccount& account, std::string_view reply);
   void render(Slot& slot, const base::Result<base::ByteView>& results, std::string& out);
   // WAIT after writes to a primary-backup or chain keyspace: only the primary knows how many
   // replicas have them, and the number may still grow. False: the arguments are invalid, which
@@ -124,6 +151,10 @@ class CommandPipeline {
   const ClientSocket& socket_;
   const CurrentRequest& request_;
   ConnectionHost& host_;
+  Admission& admission_;
+  KeyspaceAccount* selected_ = &admission_.no_keyspace();
+  KeyspaceAccount* charged_ = selected_;  // for the current request
+  CountedIn membership_;                  // in `selected_`, from its first command there
   Pipeline pipeline_;
   const Slot* submitted_ = nullptr;  // the slot whose call is being submitted
   InFlightWindow window_;

@@ -153,6 +153,10 @@ std::size_t Connection::on_bytes(base::ByteView bytes) {
         defers_subscription(request_.arguments(), bytes.size() - used)) {
       break;
     }
+    if (server_.options.admission->may_regulate() &&
+        awaits_admission(request_.arguments(), bytes.size() - used)) {
+      break;
+    }
     request_.bytes = base::ByteView(bytes.data() + used, request_.size());
     request_.has_more_input = used + request_.bytes.size() < bytes.size();
     ++taken;
@@ -162,6 +166,7 @@ std::size_t Connection::on_bytes(base::ByteView bytes) {
     used += request_.bytes.size();  // a grouped pipeline has extended the request
     request_.next();
   }
+  end_turn();
   if (client_.close_after_reply) {
     used = bytes.size();  // discards the rest of the input
   } else if (!has_memory || (!can_take() && !blocking_.keeps_reading(bytes.size() - used))) {
@@ -268,6 +273,24 @@ bool Connection::awaits_users(Arguments args, std::size_t held) {
   return true;
 }
 
+bool Connection::awaits_admission(Arguments args, std::size_t held) {
+  if (args.empty() || !client_.authenticated || client_.is_replica || client_.open != nullptr ||
+      client_.transaction.active || server_.draining || server_.is_retired) {
+    return false;
+  }
+  KeyspaceAccount& account = pipeline_.selected_account();
+  const CommandSpec* const spec = !account.is_regulated()  ? nullptr
+                                  : request_.is_prepared() ? request_.prepared.spec
+                                                           : resolve_command(args);
+  if (spec == nullptr || !may_be_throttled(*spec) || account.admits(*this)) {
+    return false;
+  }
+  static_cast<void>(reserve_request(held));  // reading stops either way
+  request_.next();
+  socket_.stop_reading();
+  return true;
+}
+
 // The request stays in the stream and is delivered again after the pause.
 void Connection::wait_for_pause() {
   request_.next();
@@ -299,7 +322,7 @@ void Connection::resume_reading_next_turn() {
 }
 
 void Connection::resume_reading_if_possible() {
-  if (socket_.is_reading_stopped() && !is_paused_ && can_take()) {
+  if (socket_.is_reading_stopped() && !is_paused_ && !is_waiting() && can_take()) {
     socket_.resume_reading();
   }
 }
@@ -331,8 +354,9 @@ void Connection::check_time(base::Instant now) {
   const bool stalled = socket_.pending_bytes() > 0 && now - last_progress() >= limits.output_stall;
   const bool starved = !blocking_.is_blocked() && socket_.check_starved(now);
   const bool idle = options.idle_max > base::Duration() && pipeline_.slots().empty() &&
-                    !share_->waits() && !is_paused_ && !client_.is_monitor && !client_.is_replica &&
-                    !client_.subscriptions.any() && now - client_.last_active >= options.idle_max;
+                    !share_->waits() && !is_paused_ && !is_waiting() && !client_.is_monitor &&
+                    !client_.is_replica && !client_.subscriptions.any() &&
+                    now - client_.last_active >= options.idle_max;
   const bool anonymous =
       !client_.authenticated && now - client_.connected_at >= limits.authentication_max;
   if (!is_loading_users(server_)) {
@@ -357,7 +381,7 @@ base::Instant Connection::last_progress() {
     return std::max(client_.last_active, socket_.last_output_progress());
   }
   // A client that waits for a reply is not idle.
-  return pipeline_.slots().empty() ? client_.last_active : server_.executor.now();
+  return pipeline_.slots().empty() && !is_waiting() ? client_.last_active : server_.executor.now();
 }
 
 void Connection::evict_for_memory() {
@@ -398,6 +422,7 @@ void Connection::end_subscriptions() {
 }
 
 void Connection::finish() {
+  stop_waiting();
   socket_.mark_ended();
   blocking_.abandon();
   end_subscriptions();
@@ -410,6 +435,7 @@ void Connection::finish() {
 }
 
 void Connection::end_if_drained(bool grace_over) {
+  stop_waiting();
   if (client_.is_replica ||
       (jobs_.has_long_reply() && jobs_.is_running() && pipeline_.slots().size() == 1)) {
     disconnect();  // a streamed reply may take hours

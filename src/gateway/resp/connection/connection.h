@@ -2,8 +2,8 @@
 // It owns the parts that run commands, and is itself owned by the server.
 //
 // Reading stops while a job runs, while too many commands are in flight, while the client does not
-// read its replies, and after commands_per_turn_max commands until the next turn. Threads: the
-// server's reactor.
+// read its replies, while its keyspace is throttled, and after commands_per_turn_max commands until
+// the next turn. Threads: the server's reactor.
 #pragma once
 
 #include "gateway/memory/client_memory.h"
@@ -42,6 +42,7 @@ class ConnectionOwner {
 class Connection final : public port::StreamHandler,
                          public ConnectionHost,
                          public MemoryConsumer,
+                         public Waiter,
                          public ReplicaLink {
  public:
   // Create as a shared_ptr: closures that resume a job or reading may run after the connection
@@ -87,6 +88,7 @@ class Connection final : public port::StreamHandler,
   void end_slot(Slot& slot) override;
   [[nodiscard]] bool start_grouped(CommandId id) override { return grouped_->start(id); }
   void resume_job() override;
+  void on_turn() override { resume_reading_if_possible(); }
   void flush() override;
   void close_if_requested() override;
   void resume_reading_if_possible() override;
@@ -106,6 +108,7 @@ class Connection final : public port::StreamHandler,
   [[nodiscard]] bool defers_command(Arguments args, std::size_t held);
   [[nodiscard]] bool defers_subscription(Arguments args, std::size_t held);
   [[nodiscard]] bool awaits_users(Arguments args, std::size_t held);
+  [[nodiscard]] bool awaits_admission(Arguments args, std::size_t held);
   void take_request(Arguments args);
   void wait_for_pause();
   void resume_reading_next_turn();

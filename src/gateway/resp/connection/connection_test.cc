@@ -209,6 +209,7 @@ TEST(Connection, APipelinedClientGetsAShareOfATurn) {
   ClientMemory memory(world.executor, 1U << 20);
   Channels channels;
   Tracking tracking;
+  Admission admission(world.executor, nullptr);
   ServerContext context{.executor = world.executor,
                         .router = world.router,
                         .info = world.info,
@@ -222,6 +223,7 @@ TEST(Connection, APipelinedClientGetsAShareOfATurn) {
                         .address = "server:1",
                         .visit_clients = {}};
   context.options.connection.commands_per_turn_max = 4;
+  context.options.admission = &admission;
   SlotPool pool;
   NoOwner owner;
   auto owned = std::make_unique<ManualStream>();

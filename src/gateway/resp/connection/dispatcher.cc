@@ -103,6 +103,7 @@ Dispatcher::Dispatcher(const ConnectionContext& context, CommandPipeline& pipeli
 void Dispatcher::dispatch(Arguments args) {
   ++client_.commands;
   client_.begin_command();
+  pipeline_.begin_request();
   if (server_.draining) {
     refused_ = true;
     pipeline_.reject(
@@ -225,13 +226,27 @@ bool Dispatcher::is_authorised(const CommandSpec& spec, Arguments args) {
   return true;
 }
 
+// Returns false after rejecting the command.
+bool Dispatcher::is_within_limits(const CommandSpec& spec) {
+  if (!pipeline_.charge_request()) [[unlikely]] {
+    client_.close_after_reply = true;
+    pipeline_.reject(&spec, "ERR max number of clients reached for this keyspace");
+    return false;
+  }
+  if (pipeline_.selected_account().is_full() && has_flag(spec, "denyoom")) [[unlikely]] {
+    pipeline_.reject(&spec, text::kKeyspaceFull);
+    return false;
+  }
+  return true;
+}
+
 // Returns false if the command has been rejected, or has been started in an etcd keyspace.
 bool Dispatcher::accepts(const CommandSpec& spec, Arguments args) {
   if (!arity_matches(spec, args.size())) {
     pipeline_.reject(&spec, wrong_arity(spec.name));
     return false;
   }
-  if (!is_authorised(spec, args)) {
+  if (!is_authorised(spec, args) || (is_keyspace_work(spec) && !is_within_limits(spec))) {
     return false;
   }
   if (client_.subscriptions.any() && client_.protocol == codec::RespProtocol::resp2 &&
@@ -414,7 +429,8 @@ bool Dispatcher::is_encoded(const CommandSpec& spec, EncodeFunction encode) cons
 }
 
 void Dispatcher::execute_plan(const CommandSpec& spec, EncodeFunction encode, Arguments args) {
-  if (may_write(spec.id) && !client_.database.is_leaderless() && server_.router.refuse_write()) {
+  // This asks about the meta shard. Other shards refuse a write when it is submitted.
+  if (may_write(spec.id) && !client_.database.is_sharded() && server_.router.refuse_write()) {
     pipeline_.refuse_busy(spec);
     return;
   }

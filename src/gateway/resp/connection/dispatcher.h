@@ -30,6 +30,7 @@ class Dispatcher {
   [[nodiscard]] const CommandSpec* look_up(Arguments args);
   [[nodiscard]] bool interactive_txn_allows(const CommandSpec& spec);
   [[nodiscard]] bool is_authorised(const CommandSpec& spec, Arguments args);
+  [[nodiscard]] bool is_within_limits(const CommandSpec& spec);
   [[nodiscard]] bool accepts(const CommandSpec& spec, Arguments args);
   [[nodiscard]] bool divert_to_etcd(const CommandSpec& spec, Arguments args);
   [[nodiscard]] std::string routing_error(const CommandSpec& spec, Arguments args, bool asking);

@@ -114,6 +114,7 @@ void JobRunner::start(const CommandSpec& spec, JobFunction function, Arguments a
   Slot& slot = pipeline_.begin_slot(spec.id);
   slot.started = server_.executor.now();
   slot.request.keep(request_.bytes, request_.arguments());
+  slot.account->begin_flight(slot.flight);
   slot_ = &slot;
   deadline_ = slot.started + server_.options.call_deadline;
   spawn(function, args);

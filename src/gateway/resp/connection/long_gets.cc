@@ -169,7 +169,7 @@ port::Task<> LongGets::send_string(std::uint64_t length) {
     slot.consistency.is_progress_updated = false;  // the reply may be newer than the slot's read
     follow_session(server_, client_, slot, base::ByteView());
   }
-  ++server_.statistics.keyspace_hits;
+  pipeline_.count_hits(slot, {.hits = 1});
   pipeline_.account(slot.id, slot.started, {}, &slot);
   host_.end_slot(slot);
 }

@@ -14,6 +14,7 @@ void Slot::recycle() {
   command = {};
   next = nullptr;
   done = false;
+  flight.reset();
   transaction.reset();
   postponed.clear();
   request.clear();

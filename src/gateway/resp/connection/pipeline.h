@@ -7,6 +7,7 @@
 
 #include "base/time.h"
 #include "codec/resp/resp_writer.h"
+#include "gateway/admission/keyspace_account.h"
 #include "gateway/resp/command/plan.h"
 #include "gateway/resp/server/slow_log.h"
 #include "gateway/resp/tracking/tracked_client.h"
@@ -63,6 +64,8 @@ class Slot final : public router::Call {
   bool is_silent = false;  // the reply is dropped (CLIENT REPLY)
   bool is_parked = false;  // rejected by a migrating database; will be retried
   base::Instant started;
+  KeyspaceAccount* account = nullptr;
+  CountedIn flight;  // in its account, while the command waits for its results
   std::string reply;
   SlowLogRequest request;                         // kept if the command is not answered at once
   std::unique_ptr<TransactionParts> transaction;  // EXEC only

@@ -50,7 +50,9 @@ void note_slow_command(ServerContext& server, const ClientState& client,
                          .microseconds = took.as_microseconds(),
                          .args = request_of(command),
                          .address = client.address,
-                         .name = client.name},
+                         .name = client.name,
+                         .command = command.id,
+                         .database = client.database.number},
                         options.slow_log_entries_max);
   }
 }

@@ -38,9 +38,10 @@ GroupedPipeline::GroupedPipeline(const ConnectionContext& context, CommandPipeli
 std::shared_ptr<const router::ShardBoundaries> GroupedPipeline::usable_boundaries() const {
   const bool checks_keys =
       !client_.authenticated || !client_.user->may_run_all() || server_.options.cluster != nullptr;
-  const bool observes_requests = server_.monitors.any() || client_.tracking != nullptr ||
-                                 client_.has_session() || client_.replies != Replies::on ||
-                                 publishes_misses(server_.channels);
+  const bool observes_requests =
+      server_.monitors.any() || client_.tracking != nullptr || client_.has_session() ||
+      client_.replies != Replies::on || publishes_misses(server_.channels) ||
+      pipeline_.selected_account().is_slowed() || pipeline_.selected_account().is_full();
   if (checks_keys || observes_requests || client_.open != nullptr ||
       client_.consistency.kind != router::ConsistencyKind::linearizable ||
       pipeline_.largest_reply() > kGroupedValueBytesMax) {
@@ -77,6 +78,8 @@ bool GroupedPipeline::start(CommandId id) {
   OSTRAKA_ASSERT(!is_running(), "a running pipeline has a slot");
   backoff_ -= backoff_ > 0 ? 1 : 0;
   groups_ = std::move(groups);
+  pipeline_.selected_account().on_request(groups_.input_size - request_.bytes.size(),
+                                          groups_.request_count() - 1);
   request_.bytes = base::ByteView(request_.bytes.data(), groups_.input_size);
   client_.commands += groups_.request_count() - 1;
   ++server_.statistics.grouped_pipelines;
@@ -160,10 +163,9 @@ bool GroupedPipeline::reply_to_all() {
     }
   }
   if (slot.read_only) {
-    server_.statistics.keyspace_hits += count - misses;
-    server_.statistics.keyspace_misses += misses;
+    pipeline_.count_hits(slot, {.hits = count - misses, .misses = misses});
   }
-  pipeline_.count_calls(slot.id, slot.started, count);
+  pipeline_.count_calls(slot.id, slot.started, count, slot.reply.size(), &slot);
   for (; unfinished_ > 0; --unfinished_) {
     calls_[unfinished_ - 1].answer.reset();
   }

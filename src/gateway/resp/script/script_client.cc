@@ -1,6 +1,7 @@
 #include "gateway/resp/script/script_client.h"
 
 #include "codec/command/result_value.h"
+#include "gateway/admission/admission.h"
 #include "gateway/resp/acl/command_catalog.h"
 #include "gateway/resp/acl/command_permissions.h"
 #include "gateway/resp/command/errors.h"
@@ -38,6 +39,10 @@ void ScriptClient::begin(const ScriptStep& step) {
   step_ = &step;
   is_read_only_ = step.is_read_only;
   client_.database = step.database;
+  if (Admission* const admission = server_.options.admission;
+      admission != nullptr && !is_full_.has_value()) {
+    is_full_ = admission->account(step.database.number).is_full();
+  }
 }
 
 bool ScriptClient::knows(std::span<const base::ByteView> args) {
@@ -68,6 +73,8 @@ void ScriptClient::call(std::span<const base::ByteView> args, port::ReplyForm fo
     reply.error(kNotAllowed);
   } else if (is_read_only_ && (is_write(spec->id) || publishes(spec->id))) {
     reply.error(kReadOnly);
+  } else if (is_full_ == true && has_flag(*spec, "denyoom")) {
+    reply.error(text::kKeyspaceFull);
   } else if (handler_of(spec->id).blocks_with != nullptr &&
              handler_of(spec->id).blocks_with(args)) {
     reply.error("ERR " + std::string(args[0]) +
@@ -78,6 +85,9 @@ void ScriptClient::call(std::span<const base::ByteView> args, port::ReplyForm fo
              missing.any) {
     reply.error(script_permission_error(missing));
   } else {
+    if (is_write(spec->id)) {
+      is_full_ = false;  // as in Redis: a script that has written must not stop halfway
+    }
     execute(*spec, args, reply);
   }
 }

@@ -83,6 +83,7 @@ class ScriptClient final : public port::ScriptHost {
   std::shared_ptr<const auth::User> user_;
   const ScriptStep* step_ = nullptr;
   bool is_read_only_ = false;
+  std::optional<bool> is_full_;  // of the keyspace, when the script began
   ClientState client_;
   codec::CommandBuilder builder_;
   std::string results_;

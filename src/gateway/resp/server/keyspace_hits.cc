@@ -37,10 +37,11 @@ void pass_children(const codec::ResultValue& value, codec::ResultReader& results
 
 }  // namespace
 
-void count_keyspace_hits(base::ByteView command, base::ByteView results, Statistics& statistics) {
+KeyspaceHits count_keyspace_hits(base::ByteView command, base::ByteView results) {
+  KeyspaceHits counts;
   if (codec::is_only(command, OpCode::get)) [[likely]] {
-    ++(codec::begins_with_nil(results) ? statistics.keyspace_misses : statistics.keyspace_hits);
-    return;
+    ++(codec::begins_with_nil(results) ? counts.misses : counts.hits);
+    return counts;
   }
   codec::CommandReader reads(command);
   codec::ResultReader values(results);
@@ -49,12 +50,13 @@ void count_keyspace_hits(base::ByteView command, base::ByteView results, Statist
   for (std::uint32_t left = reads.operation_count();
        reads.next(read).value_or(false) && values.take(value);) {
     if (asks_for_key(read.code)) {
-      ++(is_nothing(read.code, value) ? statistics.keyspace_misses : statistics.keyspace_hits);
+      ++(is_nothing(read.code, value) ? counts.misses : counts.hits);
     }
     if (--left > 0) {
       pass_children(value, values);
     }
   }
+  return counts;
 }
 
 }  // namespace ostraka::gateway::resp

@@ -5,10 +5,16 @@
 #pragma once
 
 #include "base/bytes.h"
-#include "gateway/resp/statistics.h"
+
+#include <cstdint>
 
 namespace ostraka::gateway::resp {
 
-void count_keyspace_hits(base::ByteView command, base::ByteView results, Statistics& statistics);
+struct KeyspaceHits {
+  std::uint64_t hits = 0;
+  std::uint64_t misses = 0;
+};
+
+[[nodiscard]] KeyspaceHits count_keyspace_hits(base::ByteView command, base::ByteView results);
 
 }  // namespace ostraka::gateway::resp

@@ -63,7 +63,9 @@ class SlowLog {
     std::string args = {};  // slow_log_arguments()
     std::string address = {};
     std::string name = {};  // of the client
-    std::uint64_t id = 0;   // assigned by add()
+    CommandId command = CommandId::get;
+    std::uint32_t database = 0;
+    std::uint64_t id = 0;  // assigned by add()
   };
   // Applies in addition to the limit on the number of entries.
   static constexpr std::size_t kBytesMax = 4U << 20;

@@ -32,6 +32,9 @@ std::string last_lines_of(std::string output) {
 void BackupSchedule::tick(base::Instant now, base::WallTime wall_now,
                           const std::optional<Duty>& duty) {
   leading_since_ = duty.has_value() ? std::optional(leading_since_.value_or(now)) : std::nullopt;
+  if (!duty.has_value()) {
+    last_error_.clear();
+  }
   if (started_at_.has_value()) {
     if (const web_console::BackupJob job = runner_.job();
         job.state != web_console::BackupState::running) {
@@ -57,11 +60,16 @@ void BackupSchedule::tick(base::Instant now, base::WallTime wall_now,
 void BackupSchedule::finish(base::Instant now, const web_console::BackupJob& job) {
   if (job.state == web_console::BackupState::done) {
     ++successes_;
+    last_error_.clear();
     retry_pause_ = {};
     not_before_ = *started_at_ + interval_;  // even if the backup could not be recorded
     log_.write(cluster::LogLevel::info, "scheduled backup: " + last_lines_of(job.output));
   } else {
     ++failures_;
+    last_error_ = last_lines_of(job.output);
+    if (constexpr std::string_view kProgram = "ostraka: "; last_error_.starts_with(kProgram)) {
+      last_error_.erase(0, kProgram.size());
+    }
     // Each such attempt adds a point, and a table may be missing for weeks.
     const base::Duration longest =
         job.output.contains(gateway::resp::kIncompletePointText) ? interval_ : kLongestRetryPause;

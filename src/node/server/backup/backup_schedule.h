@@ -32,6 +32,8 @@ class BackupSchedule {
   // Call about once a second. `duty` is empty unless this node leads.
   void tick(base::Instant now, base::WallTime wall_now, const std::optional<Duty>& duty);
   void append_metrics(base::MetricsText& out) const;
+  // Empty unless this node leads, and its last backup has failed.
+  [[nodiscard]] const std::string& last_error() const { return last_error_; }
 
  private:
   void finish(base::Instant now, const web_console::BackupJob& job);
@@ -45,6 +47,7 @@ class BackupSchedule {
   base::Duration retry_pause_;  // zero after a success
   std::uint64_t successes_ = 0;
   std::uint64_t failures_ = 0;
+  std::string last_error_;
 };
 
 }  // namespace ostraka::server

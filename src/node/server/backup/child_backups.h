@@ -28,6 +28,9 @@ class ChildBackups final : public web_console::BackupRunner {
     return settings_.backups.location.empty() ? nullptr : this;
   }
   [[nodiscard]] std::string directory() const override { return settings_.backups.location; }
+  [[nodiscard]] std::optional<base::Duration> schedule() const override {
+    return settings_.backups.every;
+  }
   [[nodiscard]] base::Status start(const web_console::BackupRequest& request) override;
   [[nodiscard]] web_console::BackupJob job() override;
   [[nodiscard]] web_console::BackupJob listing() override;

@@ -28,6 +28,10 @@ class ScheduledBackups {
   // Starts no further backup.
   void stop() { timer_.reset(); }
   void append_metrics(base::MetricsText& out) const;
+  [[nodiscard]] std::optional<base::Duration> interval() const { return settings_.backups.every; }
+  [[nodiscard]] std::string last_error() const {
+    return schedule_.has_value() ? schedule_->last_error() : "";
+  }
 
  private:
   [[nodiscard]] std::optional<BackupSchedule::Duty> duty_of(node::Node& node) const;

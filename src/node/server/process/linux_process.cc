@@ -82,6 +82,12 @@ node::ProcessUsage LinuxProcess::sample() {
   return usage;
 }
 
+cluster::ProcessHealth LinuxProcess::health() {
+  return {.certificate_expires_at = encryption_.certificate_expires_at(),
+          .backup_interval = backups_.interval(),
+          .backup_error = backups_.last_error()};
+}
+
 void LinuxProcess::append_metrics(base::MetricsText& out) {
   net::append_reactor_metrics(reactors_.stats(), out);
   encryption_.append_metrics(out);

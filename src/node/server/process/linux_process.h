@@ -25,6 +25,7 @@ class LinuxProcess final : public node::ProcessInfo {
   [[nodiscard]] node::ProcessUsage sample() override;
   [[nodiscard]] node::ProcessUsage sample_load() override;
   void append_metrics(base::MetricsText& out) override;
+  [[nodiscard]] cluster::ProcessHealth health() override;
 
  private:
   net::ReactorGroup& reactors_;

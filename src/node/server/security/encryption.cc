@@ -158,6 +158,10 @@ void Encryption::warn_of_expiry() {
   warning_->arm(executor_.now() + base::Duration::milliseconds(kDayMs));
 }
 
+std::optional<base::WallTime> Encryption::certificate_expires_at() const {
+  return settings_.cert_file.empty() ? std::nullopt : std::optional(credentials_.expires_at());
+}
+
 void Encryption::append_metrics(base::MetricsText& out) const {
   out.gauge({"ostraka_tls_certificate_end_seconds",
              "Expiry time of this node's certificate, in seconds since 1970; +Inf without TLS."},

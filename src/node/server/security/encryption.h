@@ -16,6 +16,7 @@
 
 #include <cstddef>
 #include <memory>
+#include <optional>
 
 namespace ostraka::server {
 
@@ -34,6 +35,7 @@ class Encryption {
   // the peers always get a network of the main reactor.
   void add_networks(node::Environment& environment) const;
   void append_metrics(base::MetricsText& out) const;
+  [[nodiscard]] std::optional<base::WallTime> certificate_expires_at() const;
 
  private:
   // Both return null for TlsMode::off.

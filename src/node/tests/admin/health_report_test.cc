@@ -70,7 +70,7 @@ class KeyspaceShow : public LeaderlessWorldTest {
 
 TEST_F(KeyspaceShow, SaysThatFallbackReplicasMayAnswerARead) {
   begin(3);
-  EXPECT_THAT(shown(0), HasSubstr("answered the read"));
+  EXPECT_THAT(shown(0), HasSubstr("a fallback replica served"));
 }
 
 TEST_F(KeyspaceShow, CountsOnlyTheReplicasThatTheNodesCanHold) {

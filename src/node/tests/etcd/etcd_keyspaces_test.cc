@@ -411,6 +411,39 @@ class EtcdFullDiskTest : public EtcdKeyspacesTest {
   int refused_puts_ = 0;
 };
 
+using EtcdLimitsTest = EtcdFullDiskTest;
+
+TEST_F(EtcdLimitsTest, ARateLimitDelaysPutsButNoRenewalOnTheSameConnection) {
+  ASSERT_THAT(post(0, "keyspace/alter", R"({"name":"etcd","max_ops":10})"), HasSubstr(" 200 "));
+  client_ = etcd_client(0);
+  renew_for(Duration::seconds(1));
+  const auto answered = std::make_shared<int>();
+  for (int i = 0; i < 80; ++i) {
+    client_->call("/etcdserverpb.KV/Put",
+                  etcd::encode(etcd::PutRequest{.key = "k", .value = std::string(10'000, 'v')}),
+                  [answered](const grpc::Status& status, base::ByteView) {
+                    *answered += status.code == grpc::Code::ok ? 1 : 0;
+                  });
+  }
+  renew_for(Duration::seconds(6));
+  EXPECT_NEAR(*answered, 60, 6);
+  renew_for(Duration::seconds(3));
+  EXPECT_EQ(*answered, 80);
+  EXPECT_TRUE(is_alive(kRenewed));
+  EXPECT_FALSE(is_alive(kAbandoned));
+}
+
+TEST_F(EtcdLimitsTest, ASizeLimitRefusesPutsAsEtcdsQuotaDoes) {
+  ASSERT_THAT(post(0, "keyspace/alter", R"({"name":"etcd","max_size":10})"), HasSubstr(" 200 "));
+  client_ = etcd_client(0);
+  renew_for(Duration::seconds(10));
+  EXPECT_FALSE(put(0, "k").has_value());
+  EXPECT_EQ(last_.message, "etcdserver: mvcc: database space exceeded");
+  EXPECT_TRUE(is_alive(kRenewed));
+  EXPECT_TRUE(
+      call<etcd::DeleteRangeResponse>(0, "KV/DeleteRange", etcd::DeleteRangeRequest{.key = "1"}));
+}
+
 TEST_F(EtcdFullDiskTest, LeasesStandStillWhileRenewalsAreRefused) {
   client_ = etcd_client(0);
   leave_free(reserve_ / 4);

@@ -144,7 +144,7 @@ TEST_F(PlacementTest, WhereTheOnlyFreeNodeIsFullThatIsSaid) {
   pass(Duration::seconds(3));
   change("n2", R"("draining":true)");
   const std::string nodes = ask(0, "GET", "nodes");
-  EXPECT_THAT(nodes, HasSubstr(R"("draining":true,"labels":{},"irreplaceable":1,)"
+  EXPECT_THAT(nodes, HasSubstr(R"("draining":true,"reachable":true,"labels":{},"irreplaceable":1,)"
                                R"("no_room":"the disk of n4 is too full)"));
   EXPECT_THAT(nodes, HasSubstr("no node is free for a replica of 1 shard: the disk of n4"));
 }

@@ -80,12 +80,12 @@ TEST_F(RuleChanges, TheOldGuaranteeIsShownUntilTheBackupHasCaughtUp) {
   EXPECT_THAT(answer, HasSubstr(R"("replication_in_force":false)"));
   EXPECT_THAT(answer, HasSubstr(pending));
   EXPECT_THAT(shown(), HasSubstr(pending));
-  EXPECT_THAT(shown(), HasSubstr("down to the primary alone"));
+  EXPECT_THAT(shown(), HasSubstr("the primary alone is enough"));
   EXPECT_EQ(add(third_, 21, "counter", 7), 7) << "the shard serves by its old rules";
 
   start(backup_, member());
   ASSERT_TRUE(run_until([this] { return !shown().contains("replication_change"); }));
-  EXPECT_THAT(shown(), Not(HasSubstr("down to the primary alone")));
+  EXPECT_THAT(shown(), Not(HasSubstr("the primary alone is enough")));
   EXPECT_EQ(counter_after_failover(), 7);
 }
 

@@ -178,11 +178,14 @@ void CompactionTuner::compact_removed_ranges(const std::vector<port::FamilyRange
     return;
   }
   for (const port::FamilyRange& range : large) {  // it may have been flushed before
-    const rocksdb::Slice lower(range.lower);
-    const rocksdb::Slice upper(range.upper);
-    std::ignore =
-        database_.db().SuggestCompactRange(database_.handle(range.family), &lower, &upper);
+    suggest(range);
   }
+}
+
+void CompactionTuner::suggest(const port::FamilyRange& range) {
+  const rocksdb::Slice lower(range.lower);
+  const rocksdb::Slice upper(range.upper);
+  std::ignore = database_.db().SuggestCompactRange(database_.handle(range.family), &lower, &upper);
 }
 
 }  // namespace ostraka::engine_rocksdb

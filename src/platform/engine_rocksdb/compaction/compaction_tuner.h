@@ -48,6 +48,9 @@ class CompactionTuner {
   // Compacts those ranges that held much data. Runs on Options::lane.
   void compact_removed_ranges(const std::vector<port::FamilyRange>& ranges);
 
+  // Has the range's tables above the last level compacted. Runs on Options::lane.
+  void suggest(const port::FamilyRange& range);
+
   // RocksDB restarts a failing compaction every second unless it is disabled. Runs on
   // Options::lane.
   void set_compacting(bool compacts);

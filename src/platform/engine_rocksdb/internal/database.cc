@@ -121,6 +121,8 @@ base::Result<std::shared_ptr<Database>> Database::open(const Location& location,
     families.emplace_back(name_of(family), family_options(database->options_, family));
     families.back().options.table_properties_collector_factories.push_back(
         database->compaction_.removed_ranges());
+    families.back().options.table_properties_collector_factories.push_back(
+        database->blob_sizes_.emplace_back(std::make_shared<BlobSizes>()));
   }
   rocksdb::DB* db = nullptr;
   const auto status = rocksdb::DB::Open(database->options_, location.root + "/" + options.folder,
@@ -142,7 +144,14 @@ base::Result<std::shared_ptr<Database>> Database::open(const Location& location,
       return base::fail(base::ErrorCode::corruption, "engine: column families in another order");
     }
   }
+  database->refresh_blob_sizes();
   return database;
+}
+
+void Database::refresh_blob_sizes() {
+  for (const port::Family family : kFamilies) {
+    blob_sizes(family).refresh(*db_, handle(family));
+  }
 }
 
 Database::~Database() { close(); }

@@ -6,6 +6,7 @@
 #pragma once
 
 #include "base/result.h"
+#include "platform/engine_rocksdb/compaction/blob_sizes.h"
 #include "platform/engine_rocksdb/compaction/compaction_debt.h"
 #include "platform/engine_rocksdb/compaction/compaction_tuner.h"
 #include "platform/engine_rocksdb/compaction/rate_limit.h"
@@ -138,6 +139,17 @@ class Database {
     return boundaries_.of(*db_, handle(family), listener_->tables_version());
   }
 
+  [[nodiscard]] BlobSizes& blob_sizes(port::Family family) {
+    return *blob_sizes_[static_cast<std::size_t>(family)];
+  }
+  // True once after each change of the tables.
+  [[nodiscard]] bool take_blob_refresh() {
+    const std::uint64_t version = listener_->tables_version();
+    return blob_sizes_version_.exchange(version) != version;
+  }
+  // Blocking.
+  void refresh_blob_sizes();
+
   // Converts a read error, and records it if it indicates damage.
   [[nodiscard]] base::Status noted(const rocksdb::Status& status) const;
 
@@ -177,6 +189,8 @@ class Database {
   std::unique_ptr<rocksdb::DB> db_;
   std::vector<rocksdb::ColumnFamilyHandle*> handles_;
   TableBoundaries boundaries_;
+  std::vector<std::shared_ptr<BlobSizes>> blob_sizes_;  // by family; shared with RocksDB
+  std::atomic<std::uint64_t> blob_sizes_version_ = 0;
   std::mutex iterators_mutex_;
   std::list<Iterator*> iterators_;
   std::mutex snapshots_mutex_;

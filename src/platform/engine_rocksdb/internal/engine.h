@@ -57,6 +57,7 @@ class RocksEngine final : public port::Engine {
                                                           std::uint64_t bytes_max) override;
   [[nodiscard]] port::EngineStats stats() override;
   [[nodiscard]] std::uint64_t approximate_bytes(const port::FamilyRange& range) override;
+  void reclaim(const port::FamilyRange& range) override;
   [[nodiscard]] std::uint64_t epoch() const override { return epoch_; }
   // The combined rate of flushes and compactions, in bytes per second (WriteLoad).
   [[nodiscard]] std::int64_t pace() const { return database_->pace().GetBytesPerSecond(); }
@@ -125,6 +126,7 @@ class RocksEngine final : public port::Engine {
   void change_state(const std::function<void()>& change);
   void set_failure(base::Error failure);
   void check_write_load();
+  void refresh_blob_sizes();
 
   const Location location_;
   port::Executor& executor_;

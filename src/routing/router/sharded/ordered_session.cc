@@ -127,8 +127,7 @@ void OrderedSession::enqueue(Call& call) {
   const std::size_t size = call.command.size();
   const bool fits = queue_.size() < options.session_calls_max &&
                     queued_bytes_ + size <= options.session_bytes_max &&
-                    context_.load.calls < options.node_calls_max &&
-                    context_.load.bytes + size <= options.node_bytes_max;
+                    context_.load.has_room(options, size, queue_.empty());
   if (!fits && context_.load.calls > 0) {
     ++context_.counters.busy;
     call.complete(base::fail(base::ErrorCode::busy));

@@ -134,9 +134,7 @@ bool ShardedSession::fits(std::size_t bytes) const {
   const RouterLoad& load = context_.load;
   const bool here = calls_ == 0 || (bytes_ + bytes <= options.session_bytes_max &&
                                     calls_ < options.session_calls_max);
-  const bool node = load.calls == 0 || (load.bytes + bytes <= options.node_bytes_max &&
-                                        load.calls < options.node_calls_max);
-  return here && node;
+  return here && load.has_room(options, bytes, calls_ == 0);
 }
 
 void ShardedSession::submit(Call& call) {
