@@ -32,7 +32,7 @@ foreach(name IN ITEMS
     overlaps_narrow overlaps_wide overlaps_large wrong)
   ostraka_full_only(browser.${name})
 endforeach()
-foreach(name IN ITEMS cluster open roles scale)
+foreach(name IN ITEMS cluster keys monitoring open roles scale)
   add_test(NAME browser.console_${name}
            COMMAND sh run.sh console_test.mjs ${name}
            WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})

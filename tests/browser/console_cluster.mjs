@@ -1,7 +1,7 @@
-// Real nodes on loopback, and a browser page for the web console.
+// Real nodes on loopback for the tests of the web console.
 import {spawn} from "node:child_process";
 import {once} from "node:events";
-import {mkdtempSync, rmSync, writeFileSync} from "node:fs";
+import {mkdtempSync, readFileSync, rmSync, writeFileSync} from "node:fs";
 import {createServer} from "node:net";
 import {tmpdir} from "node:os";
 import {join} from "node:path";
@@ -76,6 +76,14 @@ export class Cluster {
     return decode(new Uint8Array(await response.arrayBuffer()));
   }
 
+  // Creates the administrator of the manual's example, and returns the arguments of logIn().
+  async addExampleAdministrator() {
+    const manual = readFileSync(new URL("../../docs/redis/users.md", import.meta.url), "utf8");
+    const words = /^ACL SETUSER .* role=admin.*$/m.exec(manual)[0].split(" ");
+    await this.admin("user/set", {name: words[2], rules: words.slice(3)});
+    return [words.find((word) => word.startsWith(">")).slice(1), words[2]];
+  }
+
   async kill(index) {
     this.nodes[index].child.kill("SIGKILL");
     await this.nodes[index].ended;
@@ -85,25 +93,4 @@ export class Cluster {
     await Promise.all(this.nodes.map((_, i) => this.kill(i)));
     rmSync(this.folder, {recursive: true, force: true});
   }
-}
-
-// `complaints` collects exceptions, policy violations and requests to other origins.
-export async function openConsole(browser, url, complaints = []) {
-  const page = await browser.newPage({viewport: {width: 1280, height: 760}});
-  page.setDefaultTimeout(60_000);
-  page.on("pageerror", (error) => complaints.push(String(error.stack)));
-  page.on("console", (message) => {
-    if (!message.text().startsWith("Failed to load resource")) complaints.push(message.text());
-  });
-  page.on("request", (request) => {
-    if (!request.url().startsWith(url)) complaints.push(`request to ${request.url()}`);
-  });
-  await page.goto(url);
-  return page;
-}
-
-export async function logIn(page, password, user = "") {
-  await page.getByLabel("User").fill(user);
-  await page.getByLabel("Password").fill(password);
-  await page.getByRole("button", {name: "Log in"}).click();
 }

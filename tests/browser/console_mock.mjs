@@ -5,6 +5,30 @@ import {createServer} from "node:http";
 
 const TYPES = {js: "text/javascript", css: "text/css", svg: "image/svg+xml", html: "text/html"};
 
+// A daily cycle. The sample of six hours ago is missing, and only one node has the newest.
+function history(step, length) {
+  const end = Date.UTC(2026, 2, 1, 14, 30);
+  const samples = Array.from({length}, (_, i) => {
+    const load = 1 + Math.sin(2 * Math.PI * i / length) / 2;
+    const keyspaces = Object.fromEntries([0, 1, 2, 3, 4, 5, 6].map((k) =>
+      [`keyspace${k}`, 3000 * (k + 1) * load]));
+    return {at_ms: end - (length - 1 - i) * step, nodes: i === length - 1 ? 1 : 99, keyspaces,
+      commands: 84_000 * load, errors: i % 40 === 0 ? 13 : 0, throttled: 0, hits: 900 * load,
+      misses: 100, connections: 730, evictions: 0.3 * load, received_bytes: 7e6 * load,
+      sent_bytes: 2e7 * load, disk_bytes: 7e12, p50_ms: 0.4, p99_ms: 2.2 * load};
+  });
+  return {step_ms: step, samples: samples.toSpliced(length - 37, 1), missing_nodes: ["n42"]};
+}
+
+function health(markup) {
+  const finding = (kind, severity, subject, summary) => ({kind, severity, subject, summary,
+    impact: "Some requests fail.", advice: "Restart the node.", command: "ostraka status"});
+  const summary = "Keyspace keyspace3 has 1 shard without a leader.";
+  return {status: "critical", summary, nodes: [], findings: [
+    finding("keyspace_unavailable", "critical", "keyspace3", summary),
+    ...Array.from({length: 20}, (_, i) => finding("disk_slow", "warning", `n${i + 1}`, markup))]};
+}
+
 function answers(markup) {
   const nameOf = (i) => `n${i % 100 + 1}`;
   const nodes = Array.from({length: 100}, (_, i) => ({
@@ -23,11 +47,14 @@ function answers(markup) {
       name, reachable: i !== 41, voter: i < 5, version: "1", uptime_seconds: 9e5,
       disk_free_bytes: 4e11, redis: `${name}:6379`, http: `${name}:8379`,
       ...i === 3 && {change_streams: 2, changes_keyspace: "keyspace1", changes_lag_ms: 1500}}))},
-    "/admin/nodes": {nodes, without_leader: 1, under_replicated: 300, short_of_backups: 0,
-      copying: 10, shortcomings: [markup]},
+    "/admin/nodes": {nodes, copying: 10},
+    "/admin/health": health(markup),
+    "/admin/usage": {keyspaces: [], missing_nodes: []},
+    "/admin/history/10m": history(5000, 120),
+    "/admin/history/24h": history(600_000, 144),
     "/admin/console/directory": {nodes, limits: [], keyspaces: [0, 1, 2, 3].map((i) => ({
       name: `keyspace${i}`, database: 16 + i, partition: "range", replicas: 3, shards: 2500,
-      led: 2500, bytes: 5e11, operations: 1e5, promises}))},
+      bytes: 5e11, promises}))},
     "/admin/shards": {shards},
     "/admin/events": {events: [{time_ms: 0, kind: "node", text: markup, warning: true}]},
     "/admin/standby": {role: "primary", paired: true, state: "replicating", peer: ["b1:6379"],

@@ -1,6 +1,7 @@
 // Saves a picture of the console of a healthy cluster under load: console_screenshot.mjs FILE.
 import {setTimeout as pause} from "node:timers/promises";
-import {Cluster, logIn, openConsole} from "./console_cluster.mjs";
+import {Cluster} from "./console_cluster.mjs";
+import {logIn, openConsole} from "./console_page.mjs";
 import {launchBrowser} from "./harness.mjs";
 
 const browser = await launchBrowser();

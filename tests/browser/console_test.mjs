@@ -4,45 +4,22 @@ import assert from "node:assert/strict";
 import {execFileSync} from "node:child_process";
 import {writeFileSync} from "node:fs";
 import {join} from "node:path";
-import {textOf} from "../../web/console/resp.js";
-import {Cluster, logIn, openConsole, until} from "./console_cluster.mjs";
+import {encode, textOf} from "../../web/console/resp.js";
+import {Cluster, until} from "./console_cluster.mjs";
+import {checkKeyBrowser, checkRestrictedUsers} from "./console_keys.mjs";
 import {serveMock} from "./console_mock.mjs";
+import {checkDayOfHistory, checkMonitoring} from "./console_monitoring.mjs";
+import {
+  confirm, enter, inspect, logIn, MARKUP, openConsole, press, sees, visit,
+} from "./console_page.mjs";
 import {launchBrowser, ostraka} from "./harness.mjs";
 
-const MARKUP = "<img src=x onerror=alert(1)><i>'&amp;";
 const PASSWORD = "pässword 1";
 
 const browser = await launchBrowser("--host-resolver-rules=MAP rebound.test 127.0.0.1");
 const cluster = new Cluster();
 const mock = await serveMock(MARKUP);
 const complaints = [];
-
-const visit = (page, name) => page.locator("nav").getByText(name, {exact: true}).click();
-const press = (scope, name) => scope.getByRole("button", {name, exact: true}).first().click();
-const sees = (scope, text) => scope.getByText(text).first().waitFor();
-
-async function inspect(page, name) {
-  assert.equal(await page.locator("main img, main i").count(), 0, "markup became elements");
-  const folder = process.env.OSTRAKA_SCREENSHOTS;
-  // After a syntax error, a browser silently drops the rest of the style sheet.
-  assert.deepEqual(await page.locator(".chart path").evaluateAll(
-    (paths) => paths.filter((path) => path.computedStyleMap().get("fill").toString() !== "none")
-      .map(() => "a filled chart line")), []);
-  if (folder) await page.screenshot({path: join(folder, `${name}.png`)});
-}
-
-async function confirm(page, verb, command) {
-  const dialog = page.locator("dialog");
-  assert.match(await dialog.locator("code").textContent(), command);
-  await press(dialog, verb);
-  await dialog.waitFor({state: "detached"});
-}
-
-async function enter(page, line) {
-  await page.getByLabel("Command").fill(line);
-  await page.keyboard.press("Enter");
-  return page.locator(".transcript > div:last-child .reply").textContent();
-}
 
 async function checkActions(page) {
   await visit(page, "Keyspaces");
@@ -52,8 +29,16 @@ async function checkActions(page) {
   await inspect(page, "dialog");
   assert.deepEqual((await cluster.admin("keyspaces")).keyspaces, []);
   await confirm(page, "Create", /^ostraka keyspace create orders --db 16 .*--partition range/);
-  await sees(page, "linearizable)");
+  await page.getByRole("link", {name: "orders"}).waitFor();
+  await press(page, "Create keyspace");
+  await page.locator("dialog").getByLabel("Name").fill("k8s");
+  await page.getByLabel("API").selectOption("etcd");
+  await confirm(page, "Create", /^ostraka keyspace create k8s --db \d+ --api etcd /);
+  await page.getByRole("row", {name: /^k8s \d+ etcd/}).waitFor();
+  await page.getByRole("row", {name: /^database 15 15 unsharded/}).waitFor();
   await inspect(page, "keyspaces");
+  await page.getByRole("link", {name: "orders"}).click();
+  await sees(page, "linearizable)");
 
   await visit(page, "Shards");
   await press(page, "Split");
@@ -61,17 +46,33 @@ async function checkActions(page) {
   await confirm(page, "Split", /shard split \d+ '--at=<img .*'\\''&amp;' --endpoint/);
   await sees(page, "2 shards");
   await sees(page.locator("table"), MARKUP);
+  for (const name of [/meta shard/, /k8s/]) {
+    await page.getByRole("row", {name}).waitFor();
+    assert.equal(await page.getByRole("row", {name}).getByRole("button").count(), 0);
+  }
   await inspect(page, "shards");
+}
 
+async function checkNodePage(page) {
   await cluster.admin("node/change", {name: "n3", labels: {zone: MARKUP}});
   await visit(page, "Nodes");
   await sees(page, `zone=${MARKUP}`);
-  const node = page.locator("[data-node=n2]");
-  await press(node, "Drain");
-  await confirm(page, "Drain", /^ostraka node drain n2 /);
-  await sees(node, "draining");
   await inspect(page, "nodes");
-  await press(node, "Undrain");
+  await page.getByRole("link", {name: "n2", exact: true}).click();
+  await page.getByRole("row", {name: /^n1 a [\d.]+ ms [\d.]+ ms$/}).waitFor();
+  // Three nodes with three replicas of each shard leave no node to move them to.
+  await sees(page, "The node cannot be drained until you add a node");
+  assert.ok(await page.getByRole("button", {name: "Drain"}).isDisabled());
+  await inspect(page, "node");
+}
+
+async function checkDrain(page) {
+  await visit(page, "Nodes");
+  await page.getByRole("link", {name: "n2", exact: true}).click();
+  await press(page, "Drain");
+  await confirm(page, "Drain", /^ostraka node drain n2 /);
+  await sees(page, "drained");
+  await press(page, "Undrain");
   await confirm(page, "Undrain", /^ostraka node undrain n2 /);
 }
 
@@ -88,18 +89,22 @@ async function checkKeys(page) {
   assert.equal(textOf((await cluster.redis(16, ["GET", MARKUP]))[0]), MARKUP);
 
   await visit(page, "Activity");
-  await sees(page, `SET ${MARKUP}`);
+  // The other node's command is in the same group.
+  const elsewhere = (...command) => fetch(`http://${cluster.nodes[1].http}/console/command?db=16`,
+    {method: "POST", body: encode([command]),
+      headers: {authorization: `Bearer ${cluster.password}`}});
+  await elsewhere("CONFIG", "SET", "slowlog-log-slower-than", "0");
+  await elsewhere("SET", "other", "1");
+  await page.getByRole("row", {name: /^SET orders 2 .* n1, n2$/}).waitFor();
   await sees(page, "Keyspace orders was created");
   await inspect(page, "activity");
 
   await visit(page, "Keys");
-  await page.getByLabel("Database").fill("16");
-  await press(page, "Search");
+  await page.getByLabel("Keyspace").selectOption("orders (16)");
   await press(page, MARKUP);
   await sees(page.locator("#value pre"), MARKUP);
   await press(page, "bin\\xff");
   await sees(page.locator("#value td"), MARKUP);
-  await inspect(page, "keys");
 }
 
 async function checkBackup(page) {
@@ -121,19 +126,19 @@ async function checkSizeLimits(page) {
   await cluster.admin("keyspace/create",
     {name: "pages", database: 20, replicas: 1, maxmemory: 2 ** 20});
   await visit(page, "Keyspaces");
+  await page.getByRole("link", {name: "database 3"}).click();
   await sees(page, "2 GiB; above it, keys are evicted (allkeys-lru)");
+  await page.goBack();
+  await page.getByRole("link", {name: "pages"}).click();
   await sees(page, "1 MiB; above it, writes are refused");
   await visit(page, "Prompt");
 }
 
 async function checkLargeValues(page) {
-  await cluster.redis(0, ["RPUSH", "long", ...Array.from({length: 101}, (_, i) => String(i))]);
   await visit(page, "Keys");
-  await press(page, "Search");
   await press(page, "large");
   await sees(page, "The first 64 KiB are shown");
-  await press(page, "long");
-  await sees(page, "The first 100 items are shown");
+  assert.equal(await page.getByRole("button", {name: "Edit"}).count(), 0);
 }
 
 async function checkConfirmations(page) {
@@ -148,7 +153,6 @@ async function checkConfirmations(page) {
 
 async function checkFailureAfterEscape(page) {
   const request = new Promise((resolve) => void page.route("**/admin/node/change", resolve));
-  await visit(page, "Nodes");
   await press(page, "Drain");
   const dialog = page.locator("dialog");
   await press(dialog, "Drain");
@@ -158,6 +162,85 @@ async function checkFailureAfterEscape(page) {
   await held.fulfill({status: 503, json: {error: "busy", text: "the change was not made"}});
   await sees(dialog, "the change was not made");
   await press(dialog, "Cancel");
+}
+
+async function checkCompletion(page) {
+  const line = page.getByLabel("Command");
+  await line.pressSequentially("hget");
+  await sees(page.getByRole("option", {name: /^HGETALL/}), "All fields of a hash");
+  await inspect(page, "completion");
+  for (const key of ["ArrowDown", "ArrowDown", "Enter"]) await line.press(key);
+  assert.equal(await line.inputValue(), "HGETALL ");
+  for (const [typed, completed] of [["config resets", "config RESETSTAT "],
+    ["set k v keep", "set k v KEEPTTL "], ["set keep", "set keep"], ["mult", "mult"]]) {
+    await line.fill(typed);
+    await line.press("Tab");
+    assert.equal(await line.inputValue(), completed);
+  }
+  await line.fill("expire k");
+  await sees(page.locator("#syntax"), "EXPIRE key seconds [NX | XX | GT | LT]");
+  assert.match(await enter(page, "help hmget"), /^HMGET key field \.\.\.\n.*\n {2}Complexity: O/);
+  assert.match(await enter(page, "HELP @list"), /^LINSERT key \(BEFORE \| AFTER\) pivot/m);
+  assert.match(await enter(page, "HELP nothing"), /No command or group is named nothing/);
+  await line.press("ArrowUp");
+  assert.equal(await line.inputValue(), "HELP nothing");
+}
+
+async function checkLogin(page, login) {
+  await logIn(page, "wrong");
+  await sees(page, "Wrong user or password");
+  await logIn(page, ...login);
+  await sees(page, `${login[1]} (admin)`);
+  await page.reload();
+  await sees(page, `${login[1]} (admin)`);
+  assert.equal(await page.evaluate(() => localStorage.length + document.cookie), "0");
+}
+
+// The page has the texts of the server's finding.
+async function checkFinding(page, kind) {
+  const shown = page.locator(`[data-kind=${kind}]`).first();
+  await shown.waitFor();
+  const finding = (await cluster.admin("health")).findings.find((each) => each.kind === kind);
+  for (const field of ["severity", "impact", "advice", "command"]) {
+    await sees(shown, finding[field]);
+  }
+}
+
+async function checkLostNodes(page) {
+  await visit(page, "Overview");
+  await cluster.kill(2);
+  await checkFinding(page, "node_down");
+  await sees(page, "The figures of n3 are missing");
+  await inspect(page, "node_down");
+  await visit(page, "Nodes");
+  await page.getByRole("link", {name: "n3", exact: true}).click();
+  await sees(page.locator("dd"), /^\d+ s ago$/);
+  await page.getByRole("row", {name: "n1 a – no answer"}).waitFor();
+  await inspect(page, "lost_node");
+
+  await cluster.kill(1);
+  // A login must work without a quorum too.
+  await press(page, "Log out");
+  await page.getByLabel("Password").waitFor();
+  assert.equal(await page.evaluate(() => sessionStorage.length), 0);
+  await logIn(page, PASSWORD);
+  await visit(page, "Overview");
+  await sees(page.locator("#health"), "The cluster has lost its quorum");
+  await checkFinding(page, "no_quorum");
+  await page.getByRole("img", {name: "Connections"}).waitFor();
+  await inspect(page, "no_quorum");
+  await visit(page, "Keyspaces");
+  await page.getByRole("button", {name: "Create keyspace", disabled: true}).waitFor();
+  await inspect(page, "no_quorum_keyspaces");
+  await visit(page, "Shards");
+  await sees(page, "own copy of the directory");
+  await sees(page.locator("table"), "no leader");
+  await inspect(page, "no_quorum_shards");
+  await visit(page, "Nodes");
+  await sees(page, `zone=${MARKUP}`);
+  await inspect(page, "no_quorum_nodes");
+  await cluster.kill(0);
+  await sees(page, `${cluster.nodes[0].http} does not answer`);
 }
 
 const TESTS = {
@@ -175,35 +258,35 @@ const TESTS = {
       {origin: mock.url.slice(0, -1)})).status, 403);
 
     const page = await openConsole(browser, cluster.url, complaints);
-    await logIn(page, "wrong");
-    await sees(page, "Wrong user or password");
-    await logIn(page, PASSWORD);
-    await sees(page, "The cluster is healthy: all 3 nodes are up");
-    await checkActions(page);
+    await checkLogin(page, await cluster.addExampleAdministrator());
+    await sees(page, "The cluster is healthy");
+    await checkDrain(page);
     await checkFailureAfterEscape(page);
+    await checkActions(page);
+    await checkNodePage(page);
     await checkKeys(page);
     await checkBackup(page);
-    assert.equal(await page.evaluate(() => localStorage.length + sessionStorage.length +
-      document.cookie), "0");
+    await visit(page, "Replication");
+    await sees(page, "This cluster is not paired");
+    await checkLostNodes(page);
+  },
 
-    await visit(page, "Overview");
-    await cluster.kill(2);
-    await sees(page, "ostraka node remove n3");
-    await cluster.kill(1);
-    // A login must work without a quorum too.
-    await page.reload();
-    await logIn(page, PASSWORD);
-    await sees(page, "The cluster has lost its quorum: n2, n3 cannot be reached");
-    await sees(page, "ostraka recover --data-dir");
-    await sees(page, "n3 is unreachable");
-    await inspect(page, "no_quorum");
-    await visit(page, "Shards");
-    await sees(page, "own copy of the directory");
-    await sees(page.locator("table"), "no leader");
-    await visit(page, "Nodes");
-    await sees(page, `zone=${MARKUP}`);
-    await cluster.kill(0);
-    await sees(page, "does not answer");
+  async keys() {
+    await cluster.start(["a"], "secret");
+    const page = await openConsole(browser, cluster.url, complaints);
+    await logIn(page, ...await cluster.addExampleAdministrator());
+    await checkKeyBrowser(page, cluster);
+    await visit(page, "Prompt");
+    await checkCompletion(page);
+  },
+
+  async monitoring() {
+    // The backups fail, because their directory would be inside a file.
+    await cluster.start(["a"], "secret", () =>
+      ["--backup-dir", join(cluster.folder, "password", "backups"), "--backup-every", "1h"]);
+    const page = await openConsole(browser, cluster.url, complaints);
+    await logIn(page, ...await cluster.addExampleAdministrator());
+    await checkMonitoring(page, cluster);
   },
 
   // A node without a password.
@@ -214,10 +297,8 @@ const TESTS = {
     const page = await openConsole(browser, cluster.url, complaints);
     await sees(page, "The cluster is healthy");
     await visit(page, "Keyspaces");
-    await press(page, "Create keyspace");
     await sees(page, "Actions need a login");
-    assert.ok(await page.getByRole("button", {name: "Create", exact: true}).isDisabled());
-    await press(page, "Cancel");
+    assert.equal(await page.locator("main button").count(), 0);
     await visit(page, "Backups");
     await sees(page, `create DIR --endpoint ${cluster.nodes[0].redis} ${keys.join(" ")}`);
     await visit(page, "Prompt");
@@ -256,18 +337,22 @@ const TESTS = {
 
   async roles() {
     const users = join(cluster.folder, "users");
-    writeFileSync(users, "user ann on >secret ~public:* +@all role=viewer\n", {mode: 0o600});
+    writeFileSync(users, ["user ann on >secret ~public:* +@all role=viewer",
+      "user bob on >secret %R~public:* ~own:* +@all -@dangerous -del role=admin\n"].join("\n"),
+    {mode: 0o600});
     await cluster.start(["a"], "secret2", () => ["--aclfile", users]);
-    await cluster.redis(0, ["MSET", "public:a", "1", "private:a", "2"]);
+    await cluster.redis(0, ["MSET", "public:a", "1", "private:a", "2", "own:a", "3"]);
     const page = await openConsole(browser, cluster.url, complaints);
     await logIn(page, "secret", "ann");
     await visit(page, "Prompt");
     assert.equal(await enter(page, "GET public:a"), '"1"');
     assert.match(await enter(page, "GET private:a"), /NOPERM/);
     assert.match(await enter(page, "DEL public:a"), /needs the admin role/);
-    await visit(page, "Nodes");
-    await press(page, "Drain");
+    assert.match(await enter(page, "HELP GET"), /^GET key/);
+    await visit(page, "Keyspaces");
     await sees(page, "Actions need the admin role");
+    assert.equal(await page.locator("main button").count(), 0);
+    await checkRestrictedUsers(page);
     const authorization = `Basic ${btoa("ann:secret")}`;
     assert.equal((await cluster.fetch("admin/backup/create", "{}", {authorization})).status, 403);
   },
@@ -276,6 +361,9 @@ const TESTS = {
     const page = await openConsole(browser, mock.url, complaints);
     const elements = () => page.locator("*").count();
     await sees(page, "1 shard without a leader");
+    await sees(page, "17 more findings of this kind");
+    await sees(page.locator(".finding"), MARKUP);
+    await checkDayOfHistory(page);
     await sees(page, "99 of 100");
     await sees(page, "zone-11");  // that of the unreachable node
     await sees(page, "5 more zones");
@@ -285,15 +373,16 @@ const TESTS = {
     assert.ok(await elements() < 4000);
     await inspect(page, "large_nodes");
     await visit(page, "Shards");
-    await sees(page, "1–50 of 10,000");
+    await sees(page, "1–50 of 10,001");
     assert.equal(await page.locator("tbody td").first().textContent(), "7779");
     assert.ok(await elements() < 2000);
     await inspect(page, "large_shards");
     await page.locator("button.cell.hot").click();
-    await sees(page, "1–21 of 21");
+    await until("the cell's shards are listed", async () =>
+      await page.locator("tbody tr").count() === 21);
     await sees(page.locator("table"), MARKUP);
     await page.getByRole("searchbox").fill("node=n42");
-    await sees(page, "1–50 of 300");
+    await sees(page, "1–50 of 301");
     await visit(page, "Replication");
     for (const lag of ["1.5 s", "84 ms", "230 ms"]) await sees(page, lag);
     await inspect(page, "replication");

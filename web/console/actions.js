@@ -1,8 +1,9 @@
 // Changes to the cluster. Each asks for confirmation and shows the equivalent CLI command.
 // @ts-check
-import {cli, isLoggedIn, json, messageOf, session} from "./api.js";
-import {button, commandLine, failure, form, h, note, row, show, stack} from "./dom.js";
+import {cli, json, messageOf, session} from "./api.js";
+import {button, choice, commandLine, failure, form, h, note, row, show, stack} from "./dom.js";
 import {shell} from "./format.js";
+import {whyNotAdminister} from "./permissions.js";
 import {data, poll} from "./state.js";
 
 /**
@@ -10,18 +11,17 @@ import {data, poll} from "./state.js";
  * @property {string} title
  * @property {string} effect
  * @property {string} verb The label of the button that confirms.
- * @property {[string, HTMLInputElement | HTMLSelectElement][]} [fields]
- * @property {() => string} command
+ * @property {[string, HTMLElement][]} [fields]
+ * @property {() => string} command Throws if a field is invalid.
  * @property {() => Promise<unknown>} run
- * @property {string} [objection] Why it cannot be confirmed.
  */
 
 /** @param {Action} action */
 export function askToConfirm(action) {
   const command = stack(commandLine(action.command()));
-  const result = stack(!!action.objection && failure(action.objection));
-  const confirm = h("button", {class: "primary", disabled: !!action.objection}, action.verb);
-  const cancel = button("Cancel", () => dialog.close(), {autofocus: !action.fields});
+  const result = stack();
+  const confirm = h("button", {class: "primary"}, action.verb);
+  const cancel = button("Cancel", () => dialog.close(), {autofocus: !action.fields?.length});
   async function submit() {
     // A request that has been sent cannot be taken back.
     confirm.disabled = cancel.disabled = true;
@@ -45,25 +45,35 @@ export function askToConfirm(action) {
     h("h1", {}, action.title), h("p", {}, action.effect),
     action.fields?.map(([label, input]) => h("label", {}, label, input)),
     note("Equivalent command:"), command, result, row(confirm, cancel)));
-  dialog.addEventListener("input", () => show(command, commandLine(action.command())));
+  dialog.addEventListener("input", () => {
+    try {
+      show(command, commandLine(action.command()));
+    } catch (error) {
+      show(command, failure(messageOf(error)));
+    }
+  });
   dialog.addEventListener("close", () => dialog.open || dialog.remove());
   open();
 }
 
-/** @param {Action} action */
-function administer(action) {
-  let objection = "";
-  if (!isLoggedIn()) {
-    objection = "Actions need a login, and this node has no password. Run the command, or start " +
-      "the nodes with --requirepass-file.";
-  } else if (session?.role !== "admin") {
-    objection = "Actions need the admin role.";
-  }
-  askToConfirm({...action, objection});
+/**
+ * The button of an admin action. It is absent for a user who may not administer, and disabled
+ * while the action cannot work.
+ * @param {string} label @param {() => void} open
+ * @param {string} obstacle Why the action cannot work now, if anything prevents it.
+ * @param {import("./dom.js").Attributes} attributes
+ */
+export function actionButton(label, open, obstacle = "", attributes = {}) {
+  const title = data.status?.leader ? obstacle : "The cluster has no leader.";
+  return !whyNotAdminister() && button(label, open, {...attributes, title, disabled: title !== ""});
 }
 
-/** @param {...string} options */
-const choice = (...options) => h("select", {}, options.map((text) => h("option", {}, text)));
+/** Explains why a page has no actions. */
+export const actionsNote = () => whyNotAdminister() !== "" && note(whyNotAdminister());
+
+/** The replication factors that each kind accepts. @type {Record<string, number[]>} */
+const REPLICAS = {consensus: [1, 3, 5], "primary-backup": [2, 3, 4, 5], chain: [2, 3, 4, 5],
+  leaderless: [1, 2, 3, 4, 5]};
 
 export function createKeyspace() {
   const taken = new Set(data.directory?.keyspaces.map((keyspace) => keyspace.database));
@@ -71,38 +81,44 @@ export function createKeyspace() {
   while (taken.has(free)) free++;
   const name = h("input", {required: true, maxlength: 64, pattern: "[\\w.][\\w.\\-]*"});
   const database = h("input", {type: "number", required: true, min: 16, max: 65535, value: free});
-  const replication = choice("consensus", "primary-backup", "chain", "leaderless");
-  const replicas = h("input", {type: "number", required: true, min: 1, max: 5, value: 3});
-  const partition = choice("slots", "range");
-  replication.addEventListener("input", () => {
-    partition.disabled = replication.value === "leaderless";
-  });
-  administer({
+  const api = choice(["redis", "etcd"]);
+  const replication = choice(Object.keys(REPLICAS));
+  const replicas = choice(["3"]);
+  const partition = choice(["slots", "range"]);
+  function offerValidSettings() {
+    replication.disabled = api.value === "etcd";
+    if (replication.disabled) replication.value = "consensus";
+    partition.disabled = replication.disabled || replication.value === "leaderless";
+    const [factors, chosen] = [REPLICAS[replication.value], replicas.value];
+    show(replicas, factors.map((factor) => h("option", {}, factor)));
+    replicas.value = factors.includes(Number(chosen)) ? chosen : "3";
+  }
+  for (const field of [api, replication]) field.addEventListener("input", offerValidSettings);
+  offerValidSettings();
+  askToConfirm({
     title: "Create a keyspace",
-    effect: "Clients select the keyspace by its database number. Its replication kind and its " +
-      "partitioning cannot be changed later.",
+    effect: "Redis clients select the keyspace by its database number. etcd clients need a node " +
+      "that serves it with --etcd.",
     verb: "Create",
-    fields: [["Name", name], ["Database number", database], ["Replication", replication],
-      ["Replicas", replicas], ["Partitioning", partition]],
+    fields: [["Name", name], ["Database number", database], ["API", api],
+      ["Replication", replication], ["Replicas", replicas], ["Partitioning", partition]],
     command: () => cli("keyspace", "create", name.value || "NAME", "--db", database.value,
-      "--replication", replication.value, "--replicas", replicas.value,
-      ...partition.disabled ? [] : ["--partition", partition.value]),
+      ...replication.disabled ? ["--api", api.value] : ["--replication", replication.value],
+      "--replicas", replicas.value, ...partition.disabled ? [] : ["--partition", partition.value]),
     run: () => json("admin/keyspace/create", {
-      name: name.value, database: Number(database.value), replication: replication.value,
-      replicas: Number(replicas.value), partition: partition.disabled ? undefined :
-        partition.value}),
+      name: name.value, database: Number(database.value), replicas: Number(replicas.value),
+      ...replication.disabled ? {api: api.value} : {replication: replication.value},
+      partition: partition.disabled ? undefined : partition.value}),
   });
 }
 
 /** Drains the node, or ends its draining. @param {import("./state.js").Placement} node */
-export function drain({name, draining, irreplaceable}) {
+export function drain({name, draining}) {
   const verb = draining ? "Undrain" : "Drain";
-  administer({
+  askToConfirm({
     title: `${verb} ${name}`,
     effect: draining ? "The node receives replicas again." :
-      "Its replicas move to other nodes in the background, and it stays a member." +
-      (irreplaceable ? ` No other node can take ${irreplaceable} of them, so the drain cannot ` +
-        "finish until you add a node." : ""),
+      "Its replicas move to other nodes in the background, and it stays a member.",
     verb,
     command: () => cli("node", verb.toLowerCase(), name),
     run: () => json("admin/node/change", {name, draining: !draining}),
@@ -112,7 +128,7 @@ export function drain({name, draining, irreplaceable}) {
 /** @param {import("./state.js").Shard} shard */
 export function splitShard({id, keyspace, range}) {
   const at = h("input", {placeholder: "where the load is halved"});
-  administer({
+  askToConfirm({
     title: `Split shard ${id} of ${keyspace}`,
     effect: `The shard holds ${range}. A split copies no data.`,
     verb: "Split",
@@ -148,8 +164,8 @@ export function backupCommand(isFull) {
 }
 
 export function backUp() {
-  const kind = choice("incremental", "full");
-  administer({
+  const kind = choice(["incremental", "full"]);
+  askToConfirm({
     title: "Back up the cluster",
     effect: `The backup is written to ${data.backups?.directory} on ${session?.node}. The first ` +
       "backup in a directory is always full.",

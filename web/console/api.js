@@ -1,4 +1,4 @@
-// Requests to the node that served the page. The password exists only in this module's memory.
+// Requests to the node that served the page, and the login, which lasts as long as the tab.
 // @ts-check
 import {shell} from "./format.js";
 import {decode, encode} from "./resp.js";
@@ -8,11 +8,14 @@ import {decode, encode} from "./resp.js";
 // Longer than the node's own time limits, whose errors say more.
 const TIMEOUT_MS = 20_000;
 
+// A proxy may serve several clusters on one origin.
+const LOGIN_ITEM = `login ${location.pathname}`;
+
 let authorization = "";
 /** @type {Session | null} */
 export let session = null;
 
-export class HttpError extends Error {
+class HttpError extends Error {
   /** @param {number} status 0 if there was no response. @param {string} message */
   constructor(status, message) {
     super(message);
@@ -23,8 +26,11 @@ export class HttpError extends Error {
 /** @param {unknown} error */
 export const messageOf = (error) => error instanceof Error ? error.message : String(error);
 
+/** @param {unknown} error */
+export const isRejection = (error) => error instanceof HttpError && error.status === 401;
+
 /** @param {string} path Relative, so that a proxy may add a prefix. @param {BodyInit} [body] */
-export async function request(path, body) {
+async function request(path, body) {
   let response;
   try {
     response = await fetch(path, {
@@ -59,18 +65,49 @@ export async function redis(database, ...commands) {
 /** A header value is a string of bytes. @param {string} text */
 const utf8 = (text) => String.fromCharCode(...new TextEncoder().encode(text));
 
-/** Without arguments, it succeeds on a node that has no password. */
-export async function logIn(user = "", password = "") {
-  if (user) authorization = `Basic ${btoa(utf8(`${user}:${password}`))}`;
-  else authorization = password && `Bearer ${utf8(password)}`;
+/** @template T @param {(storage: Storage) => T} use */
+function withStorage(use) {
+  try {
+    return use(sessionStorage);
+  } catch {
+    return null;  // the browser blocks storage, so the login ends with the page
+  }
+}
+
+/** @param {string} header */
+async function openSession(header) {
+  authorization = header;
   try {
     session = await json("admin/console/session");
-    // The audit log records this request as the login.
-    if (authorization) void request("admin/whoami").catch(() => {});
   } catch (error) {
     authorization = "";
     throw error;
   }
+}
+
+/** @param {string} user @param {string} password */
+export async function logIn(user, password) {
+  await openSession(user ? `Basic ${btoa(utf8(`${user}:${password}`))}` :
+    `Bearer ${utf8(password)}`);
+  withStorage((storage) => storage.setItem(LOGIN_ITEM, authorization));
+  // The audit log records this request as the login.
+  void request("admin/whoami").catch(() => {});
+}
+
+/** Succeeds after a reload, and on a node that has no password. */
+export async function resumeLogin() {
+  try {
+    await openSession(withStorage((storage) => storage.getItem(LOGIN_ITEM)) ?? "");
+  } catch (error) {
+    if (isRejection(error)) withStorage((storage) => storage.removeItem(LOGIN_ITEM));
+    throw error;
+  }
+}
+
+/** Reloading also forgets everything that was shown. */
+export function logOut() {
+  withStorage((storage) => storage.removeItem(LOGIN_ITEM));
+  location.reload();
 }
 
 export const isLoggedIn = () => authorization !== "";

@@ -1,5 +1,6 @@
 // Builds and updates the page. Strings only ever become text nodes or attribute values.
 // @ts-check
+import {count} from "./format.js";
 
 /** @typedef {Node | string | number | null | undefined | false} Child */
 /** @typedef {Record<string, string | number | boolean | undefined | (() => void)>} Attributes */
@@ -91,6 +92,25 @@ export const badge = (text, tone = "") => h("span", {class: `badge ${tone}`}, te
 /** @param {string} text @param {() => void} onclick @param {Attributes} more */
 export const button = (text, onclick, more = {}) =>
   h("button", {type: "button", onclick, ...more}, text);
+
+/** @param {string} page @param {string} argument @param {string} text */
+export const link = (page, argument, text = argument) =>
+  h("a", {href: `#${page}/${encodeURIComponent(argument)}`}, text);
+
+/** @param {string[]} options */
+export const choice = (options) => h("select", {}, options.map((text) => h("option", {}, text)));
+
+/**
+ * The position and the buttons for a list that is shown `size` rows at a time.
+ * @param {number} first @param {number} size @param {number} total
+ * @param {(first: number) => void} turnTo
+ */
+export function pager(first, size, total, turnTo) {
+  const last = Math.min(first + size, total);
+  return total > size ? [note(`${count(first + 1)}–${count(last)} of ${count(total)}`),
+    button("Previous", () => turnTo(first - size), {disabled: first === 0}),
+    button("Next", () => turnTo(last), {disabled: last === total})] : [];
+}
 
 /** @param {string | Node} title @param {...(Child | Child[])} children */
 export function card(title, ...children) {

@@ -13,6 +13,13 @@ export function count(value) {
 /** @param {number} value */
 const short = (value) => String(Number(value.toPrecision(3)));
 
+/** Keeps the fraction of a small number. @param {Figure} value */
+export const rate = (value) => typeof value === "number" && value < 100 ? short(value) :
+  count(value);
+
+/** @param {Figure} value */
+export const percent = (value) => typeof value === "number" ? `${short(value)} %` : UNKNOWN;
+
 /** @param {Figure} value */
 export function bytes(value) {
   if (typeof value !== "number") return UNKNOWN;

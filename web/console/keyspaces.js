@@ -1,89 +1,100 @@
-// The keyspaces with their guarantees, and the lag of everything that follows them.
+// The list of keyspaces, and the page of one keyspace with its guarantees and limits.
 // @ts-check
-import {createKeyspace} from "./actions.js";
+import {actionButton, actionsNote, createKeyspace} from "./actions.js";
 import {
-  badge, button, card, facts, filterBox, h, note, row, show, spread, stack, table,
+  badge, card, facts, filterBox, h, link, note, pager, row, show, spread, stack,
 } from "./dom.js";
-import {bytes, count, duration, plural} from "./format.js";
-import {absence, data} from "./state.js";
+import {findingsAbout, findingsCard} from "./findings.js";
+import {bytes, count, plural, rate} from "./format.js";
+import {historySection, keyspaceChart} from "./history.js";
+import {absence, data, keyspaces, keyspaceTitle} from "./state.js";
+import {kindOf, missingNote, usageTable} from "./usage.js";
 
-const CARDS_MAX = 50;
+/** @typedef {import("./state.js").Keyspace} Keyspace */
 
-/** Eviction qualifies the guarantees. @param {import("./state.js").SizeLimit} limit */
-function limitText({maxmemory, maxmemory_policy: policy}) {
-  return `${bytes(maxmemory)}; above it, ` +
-    (policy === "noeviction" ? "writes are refused" : `keys are evicted (${policy})`);
-}
-
-function unshardedCard() {
-  const sharded = new Set(data.directory?.keyspaces.map((keyspace) => keyspace.database));
-  const limits = data.directory?.limits.filter(({database}) => !sharded.has(database)) ?? [];
-  return card(spread(h("h2", {}, "Databases 0 to 15"), h("a", {href: "#keys/0"}, "Browse keys")),
-    note("Unless they are listed above, they are in the meta shard. A write is acknowledged " +
-      "when it is on the disks of a majority of the voters, and reads are linearizable."),
-    limits.length > 0 &&
-      facts(limits.map((limit) => [`Size limit of database ${limit.database}`, limitText(limit)])));
-}
-
-/** @param {import("./state.js").Keyspace} keyspace */
-function keyspaceCard(keyspace) {
-  const {name, promises, move, shards} = keyspace;
-  const limit = data.directory?.limits.find(({database}) => database === keyspace.database);
-  return card(
-    spread(
-      row(h("h2", {}, name), badge(keyspace.api ?? `database ${keyspace.database}`),
-        badge([keyspace.replication ?? "consensus", keyspace.mode].filter(Boolean).join(", "),
-          "info"),
-        badge(plural(keyspace.replicas, "replica")), badge(keyspace.partition),
-        keyspace.led < shards && badge(`${shards - keyspace.led} without a leader`, "critical"),
-        move && badge(`moving to ${move.to}: ${move.step}, ${plural(move.keys, "key")}`,
-          "moving")),
-      row(shards > 0 && [note(`${bytes(keyspace.bytes)} · ${count(keyspace.operations)} ops/s`),
-        h("a", {href: `#shards/keyspace=${name}`}, plural(shards, "shard"))],
-      !keyspace.api && h("a", {href: `#keys/${keyspace.database}`}, "Browse keys"))),
-    facts([["Writes", promises.write], ["Reads", promises.read],
-      ["Data loss", promises.loss], ["Outage", promises.outage],
-      ["Size limit", limit && limitText(limit)]]));
-}
+const ROWS = 50;
+/** @type {Record<string, string>} */
+const META_SHARD_PROMISES = {
+  write: "acknowledged when on the disks of a majority of the meta shard's voters",
+  read: "linearizable"};
 
 /** @returns {import("./state.js").Page} */
 export function keyspacesPage() {
-  const filter = filterBox("Filter by name", update);
-  const cards = stack();
+  let first = 0;
+  const filter = filterBox("Filter by name or kind", () => turnTo(0));
+  const [create, content] = [row(), stack()];
+  /** @param {number} index */
+  function turnTo(index) {
+    first = index;
+    update();
+  }
   function update() {
-    const found = data.directory?.keyspaces.filter(({name}) => name.includes(filter.value)) ?? [];
-    show(cards, !data.directory && note(absence("directory")),
-      found.slice(0, CARDS_MAX).map(keyspaceCard),
-      found.length > CARDS_MAX &&
-        note(`Use the filter to see ${plural(found.length - CARDS_MAX, "more keyspace")}.`),
-      unshardedCard());
+    show(create, actionButton("Create keyspace", createKeyspace, "", {class: "primary"}));
+    if (!data.directory) return show(content, note(absence("directory")));
+    const names = keyspaces().filter((keyspace) => [keyspaceTitle(keyspace.name), kindOf(keyspace)]
+      .some((text) => text.includes(filter.value))).map(({name}) => name);
+    if (first >= names.length) first = 0;
+    show(content, actionsNote(), card(
+      spread(h("h2", {}, "Usage now"), row(pager(first, ROWS, names.length, turnTo))),
+      usageTable(names.slice(first, first + ROWS), "No keyspace matches."),
+      missingNote(data.usage?.missing_nodes ?? [])));
   }
-  const create = button("Create keyspace", createKeyspace, {class: "primary"});
-  return {root: stack(spread(h("h1", {}, "Keyspaces"), row(filter, create)), cards), update};
+  const root = stack(spread(h("h1", {}, "Keyspaces"), row(filter, create)), content);
+  return {root, update, sources: ["usage"]};
 }
 
-function standbyCard() {
-  const {standby} = data;
-  if (!standby?.paired) {
-    return card("Standby", note(standby ? "This cluster is not paired." : absence("standby")));
-  }
-  return card("Standby", facts([["Role", standby.role], ["State", standby.state],
-    ["Lag", duration(standby.lag_ms)], ["Mode", standby.mode],
-    ["Paired with", standby.peer.join(", ")], ["Error", standby.error]]));
+/** @param {Keyspace} keyspace */
+function heading(keyspace) {
+  const {name, database, replicas, shards, partition, move} = keyspace;
+  return spread(
+    row(h("h1", {}, keyspaceTitle(name)), badge(kindOf(keyspace), "info"),
+      partition !== "whole" && [badge(plural(replicas ?? 0, "replica")), badge(partition)],
+      move && badge(`moving to ${move.to}: ${move.step}, ${plural(move.keys, "key")}`, "moving")),
+    row(shards > 0 && link("shards", `keyspace=${name}`, plural(shards, "shard")),
+      partition === "whole" && link("shards", "meta shard"),
+      link("keys", String(database), "Browse keys")));
 }
 
-/** @returns {import("./state.js").Page} */
-export function replicationPage() {
-  const root = stack();
-  const update = () => show(root, h("h1", {}, "Replication lag"),
-    card("Change streams", table(["Node", "Streams", "Slowest keyspace", "Lag"],
-      (data.status?.nodes ?? []).filter((node) => node.change_streams).map((node) =>
-        [node.name, node.change_streams, node.changes_keyspace, duration(node.changes_lag_ms)]),
-      data.status ? "No client is reading a change stream." : absence("status"))),
-    standbyCard(),
-    card("Sites", table(["Keyspace", "Site", "State", "Lag", "Conflicts", "Error"],
-      (data.sites?.keyspaces ?? []).flatMap(({name, links}) => links.map((link) =>
-        [name, link.site, link.state, duration(link.lag_ms), count(link.conflicts), link.error])),
-      data.sites ? "There are no multi-leader keyspaces." : absence("sites"))));
-  return {root, update};
+/** @param {Keyspace} keyspace */
+function limitsCard({database, priority, max_ops, max_bandwidth, max_connections, max_size}) {
+  const cache = data.directory?.limits.find((limit) => limit.database === database);
+  const policy = cache?.maxmemory_policy;
+  return card("Limits", facts([
+    ["Priority", priority ?? "normal"],
+    ["Commands", max_ops ? `${count(max_ops)} per second on each node` : "unlimited"],
+    ["Traffic", max_bandwidth ? `${bytes(max_bandwidth)} per second on each node` : "unlimited"],
+    ["Connections", max_connections ? `${count(max_connections)} on each node` : "unlimited"],
+    ["Size on disk", max_size ? `${bytes(max_size)}; above it, writes are refused` : "unlimited"],
+    ["maxmemory", cache && `${bytes(cache.maxmemory)}; above it, ` +
+      (policy === "noeviction" ? "writes are refused" : `keys are evicted (${policy})`)]]));
+}
+
+/** @param {Keyspace} keyspace */
+function details(keyspace) {
+  const {name, promises = META_SHARD_PROMISES} = keyspace;
+  const codes = Object.entries(
+    data.usage?.keyspaces.find((usage) => usage.name === name)?.error_codes ?? {});
+  return [heading(keyspace), findingsCard(findingsAbout(name)),
+    card("Usage now", usageTable([name], ""), codes.length > 0 &&
+      row(note("Errors per second:"),
+        codes.map(([code, each]) => badge(`${code} ${rate(each)}`, "warning")))),
+    h("div", {class: "grid"},
+      card("Guarantees", facts([["Writes", promises.write], ["Reads", promises.read],
+        ["Data loss", promises.loss], ["Outage", promises.outage]])),
+      limitsCard(keyspace))];
+}
+
+/** @param {string} name @param {string} span @returns {import("./state.js").Page} */
+export function keyspacePage(name, span) {
+  const content = stack();
+  const history = historySection(`keyspaces/${encodeURIComponent(name)}`, span,
+    (samples) => [keyspaceChart(samples, name)]);
+  function update() {
+    const keyspace = data.directory && keyspaces().find((each) => each.name === name);
+    show(content, keyspace ? details(keyspace) :
+      note(data.directory ? `No keyspace is named ${name}.` : absence("directory")));
+    history.root.hidden = !keyspace;
+    history.update();
+  }
+  return {root: stack(content, history.root), update, sources: ["usage", history.source]};
 }

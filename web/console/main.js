@@ -1,22 +1,28 @@
-// Logs in, and shows the page that the URL's fragment names: #PAGE or #PAGE/ARGUMENT.
+// Logs in, and shows the page that the URL's fragment names: #PAGE, or #PAGE/ARGUMENT/….
 // @ts-check
-import {activityPage, backupsPage} from "./activity.js";
-import {HttpError, isLoggedIn, logIn, messageOf, session} from "./api.js";
+import {activityPage} from "./activity.js";
+import {isLoggedIn, isRejection, logIn, logOut, messageOf, resumeLogin, session} from "./api.js";
+import {backupsPage} from "./backups.js";
 import {button, failure, form, h, note, show, stack} from "./dom.js";
-import {health} from "./health.js";
+import {verdict} from "./findings.js";
 import {keysPage} from "./keys.js";
-import {keyspacesPage, replicationPage} from "./keyspaces.js";
+import {keyspacePage, keyspacesPage} from "./keyspaces.js";
+import {nodePage} from "./node_details.js";
 import {nodesPage} from "./nodes.js";
 import {overviewPage} from "./overview.js";
 import {promptPage} from "./prompt.js";
+import {replicationPage} from "./replication.js";
 import {shardsPage} from "./shards.js";
 import {poll, startPolling} from "./state.js";
 
-/** @type {[string, (argument: string) => import("./state.js").Page][]} */
+/** @type {[string, (...parts: string[]) => import("./state.js").Page][]} */
 const PAGES = [
-  ["Overview", overviewPage], ["Nodes", nodesPage], ["Shards", shardsPage],
-  ["Keyspaces", keyspacesPage], ["Replication", replicationPage], ["Backups", backupsPage],
-  ["Activity", activityPage], ["Keys", keysPage], ["Prompt", promptPage]];
+  ["Overview", overviewPage],
+  ["Nodes", (name) => name ? nodePage(name) : nodesPage()],
+  ["Shards", shardsPage],
+  ["Keyspaces", (name, span) => name ? keyspacePage(name, span) : keyspacesPage()],
+  ["Replication", replicationPage], ["Backups", backupsPage], ["Activity", activityPage],
+  ["Keys", keysPage], ["Prompt", promptPage]];
 
 /** @param {string} id */
 const part = (id) => /** @type {HTMLElement} */ (document.getElementById(id));
@@ -28,28 +34,34 @@ let isRedrawRequested = false;
 function redraw() {
   isRedrawRequested = false;
   page?.update();
-  const {tone, sentence} = health();
+  const {tone, sentence} = verdict();
   const isElsewhere = !document.getElementById("health");
   show(part("notice"), isElsewhere && (tone === "critical" || tone === "warning") &&
     h("div", {class: `card banner ${tone}`},
       h("p", {}, sentence, " ", h("a", {href: "#overview"}, "Details"))));
 }
 
+function fragmentParts() {
+  try {
+    return location.hash.slice(1).split("/").map(decodeURIComponent);
+  } catch {
+    return [];  // a mistyped address leads to the overview
+  }
+}
+
 function navigate() {
-  const [name, argument = ""] = location.hash.slice(1).split("/");
+  const [name, first = "", second = ""] = fragmentParts();
   const [title, create] = PAGES.find(([each]) => each.toLowerCase() === name) ?? PAGES[0];
   document.title = `${title} · ${session?.node} · Ostraka`;
   show(part("pages"), PAGES.map(([each]) =>
     h("a", {href: `#${each.toLowerCase()}`, "aria-current": each === title && "page"}, each)));
-  page = create(argument);
+  page = create(first, second);
   part("page").replaceChildren(page.root);
   redraw();
   poll();
 }
 
 function start() {
-  // Reloading forgets the password and everything that was shown.
-  const logOut = () => location.reload();
   show(part("account"), isLoggedIn() ?
     [`${session?.user} (${session?.role}) on ${session?.node}`, button("Log out", logOut)] :
     `${session?.node}, no password`);
@@ -58,7 +70,6 @@ function start() {
       if (!isRedrawRequested) requestAnimationFrame(redraw);
       isRedrawRequested = true;
     },
-    onLoggedOut: logOut,
     sources: () => page?.sources ?? [],
   });
   addEventListener("hashchange", navigate);
@@ -80,7 +91,4 @@ function askForLogin(message) {
   password.focus();
 }
 
-/** @param {unknown} error */
-const isRejection = (error) => error instanceof HttpError && error.status === 401;
-
-logIn().then(start, (error) => askForLogin(isRejection(error) ? "" : messageOf(error)));
+resumeLogin().then(start, (error) => askForLogin(isRejection(error) ? "" : messageOf(error)));

@@ -1,7 +1,7 @@
 // The map of nodes by zone.
 // @ts-check
-import {drain} from "./actions.js";
-import {badge, button, facts, filterBox, h, note, row, show, spread, stack} from "./dom.js";
+import {badge, facts, filterBox, h, link, note, row, show, spread, stack} from "./dom.js";
+import {findingsAbout, toneOf} from "./findings.js";
 import {bytes, count, duration, groupBy, plural} from "./format.js";
 import {absence, data, members} from "./state.js";
 
@@ -14,31 +14,48 @@ const loadOf = (node) => (node.reads ?? 0) + (node.writes ?? 0);
 /** @param {ClusterNode} node */
 const labelsOf = (node) => Object.entries(node.labels).map((pair) => pair.join("="));
 
+/** @param {ClusterNode} node */
+export function nodeBadges(node) {
+  const findings = findingsAbout(node.name);
+  return [badge(node.reachable ? "up" : "unreachable", node.reachable ? "ok" : "critical"),
+    node.name === data.status?.leader && badge("meta leader", "info"),
+    node.draining && badge(node.copies === 0 ? "drained" : "draining", "moving"),
+    node.reachable && findings.length > 0 &&
+      badge(plural(findings.length, "finding"), toneOf(findings))];
+}
+
+/** @param {ClusterNode} node */
+export function lastSeen({name, reachable}) {
+  if (reachable) return "now";
+  const silence = data.health?.nodes.find((node) => node.name === name)?.silent_ms;
+  return silence ? `${duration(Math.ceil(silence / 1000) * 1000)} ago` : "unknown";
+}
+
+/** @param {ClusterNode} node @returns {[string, import("./dom.js").Child][]} */
+export function nodeFacts(node) {
+  return [
+    ["Load", node.reachable && node.reads !== undefined &&
+      `${count(loadOf(node))} ops/s, ${count(node.processor_percent)} % CPU`],
+    ["Shards", link("shards", `node=${node.name}`, node.copies === undefined ? "show" :
+      `${plural(node.copies, "replica")}, leads ${count(node.leads)}`)],
+    ["Disk", node.reachable &&
+      `${bytes(node.disk_used_bytes)} used, ${bytes(node.disk_free_bytes)} free`],
+    ["Memory", node.reachable && node.memory_bytes !== undefined && bytes(node.memory_bytes)],
+    ["Redis", node.redis || node.redis_tls],
+    ["HTTP", node.http],
+    ["Release", node.reachable &&
+      `${node.version}, up ${duration(1000 * (node.uptime_seconds ?? 0))}`],
+    ["Labels", labelsOf(node).join(", ")]];
+}
+
 /** @param {ClusterNode} node @param {number} loadMax */
 function nodeCard(node, loadMax) {
-  const troubles = Object.entries({disk: node.disk, clock: node.clock, replicas: node.consistency})
-    .filter(([, state]) => node.reachable && (state ?? "ok") !== "ok");
-  const tone = !node.reachable ? "critical" : troubles.length > 0 ? "warning" : "ok";
+  const tone = node.reachable ? toneOf(findingsAbout(node.name)) : "critical";
   return h("section", {class: `card node ${tone}`, "data-node": node.name},
-    spread(row(h("h2", {}, node.name), badge(node.reachable ? "up" : "unreachable", tone),
-      node.name === data.status?.leader && badge("meta leader", "info"),
-      node.draining && badge(node.copies === 0 ? "drained" : "draining", "moving"),
-      troubles.map((pair) => badge(pair.join(": "), "warning"))),
-    button(node.draining ? "Undrain" : "Drain", () => drain(node))),
-    h("meter", {value: loadOf(node), max: loadMax, title: "Load, relative to the busiest node"}),
-    facts([
-      ["Load", node.reads !== undefined &&
-        `${count(loadOf(node))} ops/s, ${count(node.processor_percent)} % CPU`],
-      ["Shards", h("a", {href: `#shards/node=${node.name}`}, node.copies === undefined ? "show" :
-        `${plural(node.copies, "replica")}, leads ${count(node.leads)}`)],
-      ["Disk", node.reachable &&
-        `${bytes(node.disk_used_bytes)} used, ${bytes(node.disk_free_bytes)} free`],
-      ["Memory", node.memory_bytes !== undefined && bytes(node.memory_bytes)],
-      ["Redis", node.redis || node.redis_tls],
-      ["HTTP", node.http],
-      ["Release", node.reachable &&
-        `${node.version}, up ${duration(1000 * (node.uptime_seconds ?? 0))}`],
-      ["Labels", labelsOf(node).join(", ")]]));
+    row(h("h2", {}, link("nodes", node.name)), nodeBadges(node)),
+    node.reachable &&
+      h("meter", {value: loadOf(node), max: loadMax, title: "Load, relative to the busiest node"}),
+    facts([["Last seen", !node.reachable && lastSeen(node)], ...nodeFacts(node)]));
 }
 
 /** @returns {import("./state.js").Page} */
@@ -59,5 +76,6 @@ export function nodesPage() {
         row(h("h2", {}, zone), note(plural(nodes.length, "node"))),
         h("div", {class: "grid nodes"}, nodes.map((node) => nodeCard(node, loadMax)))))));
   }
-  return {root: stack(spread(h("h1", {}, "Nodes by zone"), filter), zones), update};
+  const root = stack(spread(h("h1", {}, "Nodes by zone"), filter), zones);
+  return {root, update, sources: ["placement"]};
 }

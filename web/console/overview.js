@@ -1,15 +1,16 @@
-// The first page: health, problems, totals and charts.
+// The first page: health, findings, totals and charts.
 // @ts-check
 import {eventTable} from "./activity.js";
-import {session} from "./api.js";
-import {chart} from "./charts.js";
-import {card, commandLine, h, note, show, stack, table} from "./dom.js";
-import {bytes, count, duration, groupBy, plural, sum} from "./format.js";
-import {health} from "./health.js";
+import {card, h, note, show, stack, table} from "./dom.js";
+import {findingsCard, verdict} from "./findings.js";
+import {bytes, count, groupBy, plural, sum} from "./format.js";
+import {clusterCharts, historySection} from "./history.js";
 import {zoneOf} from "./nodes.js";
-import {data, history, members} from "./state.js";
+import {absence, data, keyspaces, members} from "./state.js";
+import {missingNote, usageTable} from "./usage.js";
 
 const ZONES_MAX = 10;
+const KEYSPACES_MAX = 8;
 
 /** @param {string} label @param {string} value @param {string} href */
 function stat(label, value, href) {
@@ -21,24 +22,24 @@ const upOf = (nodes) => `${nodes.filter((node) => node.reachable).length} of ${n
 
 function totals() {
   const nodes = members();
-  const keyspaces = data.directory?.keyspaces;
+  const all = data.directory && keyspaces();
   return h("div", {class: "grid small"},
     stat("Nodes up", data.status ? upOf(nodes) : "–", "#nodes"),
-    stat("Keyspaces", count(keyspaces?.length), "#keyspaces"),
-    stat("Shards", count(keyspaces && sum(keyspaces, (keyspace) => keyspace.shards)), "#shards"),
+    stat("Keyspaces", count(all?.length), "#keyspaces"),
+    // The meta shard belongs to no keyspace.
+    stat("Shards", count(all && 1 + sum(all, (keyspace) => keyspace.shards)), "#shards"),
     stat("Replicas being copied", count(data.placement?.copying), "#shards"),
     stat("Least free disk", bytes(nodes.flatMap((node) => node.disk_free_bytes ?? [])
       .sort((a, b) => a - b)[0]), "#nodes"));
 }
 
-function charts() {
-  const here = session?.node;
-  return h("div", {class: "grid"},
-    data.placement ? chart("Operations per second", history.throughput, ["reads", "writes"],
-      count) :
-      chart(`Operations per second on ${here}`, history.local, ["reads", "writes"], count),
-    chart(`Command latency on ${here}`, history.latency, ["median", "p99"], duration),
-    chart("Disk used by all nodes", history.disk, ["used"], bytes));
+function busiestKeyspaces() {
+  const {usage} = data;
+  const active = usage?.keyspaces.filter((each) => each.commands > 0 || each.connections > 0);
+  return card("Busiest keyspaces now",
+    usageTable(active?.slice(0, KEYSPACES_MAX).map(({name}) => name) ?? [],
+      usage ? "No client is active." : absence("usage")),
+    missingNote(usage?.missing_nodes ?? []));
 }
 
 function zones() {
@@ -53,22 +54,22 @@ function zones() {
       h("a", {href: "#nodes"}, plural(all.length - ZONES_MAX, "more zone")));
 }
 
-/** @returns {import("./state.js").Page} */
-export function overviewPage() {
-  const root = stack();
+/** @param {string} span @returns {import("./state.js").Page} */
+export function overviewPage(span) {
+  const [above, below] = [stack(), stack()];
+  const history = historySection("overview", span, clusterCharts);
   function update() {
-    const {tone, sentence, problems} = health();
+    const {tone, sentence} = verdict();
     const {status} = data;
-    show(root,
+    show(above,
       h("section", {class: `card banner ${tone}`}, h("h1", {id: "health"}, sentence),
         status && note(`Leader of the meta shard: ${status.leader ?? "none"} · Engine: ` +
           `${status.engine} · Cluster version: ${status.cluster_version}`)),
-      problems.length > 0 && card(tone === "ok" ? "Advice" : "Problems", problems.map((problem) =>
-        h("div", {class: `problem ${problem.tone}`},
-          h("p", {}, h("b", {}, problem.text), " ", problem.advice),
-            commandLine(problem.command)))),
-      totals(), charts(),
+      findingsCard(data.health?.findings ?? []), totals());
+    history.update();
+    show(below, busiestKeyspaces(),
       h("div", {class: "grid"}, zones(), card("Recent events", eventTable(4))));
   }
-  return {root, update, sources: ["events"]};
+  return {root: stack(above, history.root, below), update,
+    sources: ["placement", "usage", "events", history.source]};
 }

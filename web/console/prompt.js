@@ -2,6 +2,8 @@
 // @ts-check
 import {askToConfirm, redisCli} from "./actions.js";
 import {messageOf, redis} from "./api.js";
+import {helpFor, loadCommandDocs} from "./command_help.js";
+import {completion} from "./completion.js";
 import {card, form, h, note, stack} from "./dom.js";
 import {databaseField} from "./keys.js";
 import {describe, split, textOf} from "./resp.js";
@@ -28,6 +30,8 @@ export function promptPage() {
   const database = databaseField("0");
   const line = h("input", {class: "grow mono", "aria-label": "Command", autocomplete: "off",
     spellcheck: "false", placeholder: "SET greeting \"hello, world\""});
+  // Its listeners come first, so that an open list takes the arrow keys from the history.
+  const suggestions = completion(line, NEED_CONNECTION);
   const transcript = h("div", {class: "transcript", role: "log"});
   /** @type {string[]} */
   const history = [];
@@ -38,7 +42,7 @@ export function promptPage() {
   /** @param {string} text */
   function addEntry(text) {
     const output = h("pre", {class: "muted"}, "…");
-    transcript.append(h("div", {}, h("pre", {}, h("b", {}, `[${database.input.value}]> ${text}`)),
+    transcript.append(h("div", {}, h("pre", {}, h("b", {}, `[${database.number()}]> ${text}`)),
       output));
     if (transcript.childElementCount > ENTRIES_MAX) transcript.firstElementChild?.remove();
     return (/** @type {import("./resp.js").Reply} */ reply) => {
@@ -52,15 +56,20 @@ export function promptPage() {
   function run(text) {
     const words = split(text);
     const name = textOf(words[0]).toUpperCase();
+    if (name === "HELP") {
+      const print = addEntry(text);
+      return void loadCommandDocs().then((docs) => helpFor(docs, textOf(words.slice(1))))
+        .then(print, print);
+    }
     if (NEED_CONNECTION.includes(name)) {
       throw new Error(`${name} needs a lasting connection: use redis-cli, or a script.`);
     }
     const selects = name === "SELECT" && words.length === 2;
-    const number = selects ? textOf(words[1]) : database.input.value;
+    const number = selects ? textOf(words[1]) : database.number();
     const send = async () => {
       const print = addEntry(text);
       // At once, so that the next line cannot reach the previous database.
-      if (selects) database.input.value = number;
+      if (selects) database.choose(number);
       queue = queue.then(() => redis(number, selects ? ["PING"] : words)).then(
         ([reply]) => print(selects && reply === "PONG" ? "OK" : reply),
         (error) => print(new Error(messageOf(error))));
@@ -76,6 +85,7 @@ export function promptPage() {
     if (!text) return;
     recalled = history.push(text);
     line.value = "";
+    suggestions.close();
     try {
       run(text);
     } catch (error) {
@@ -83,13 +93,15 @@ export function promptPage() {
     }
   }
   line.addEventListener("keydown", (event) => {
-    if (event.key !== "ArrowUp" && event.key !== "ArrowDown") return;
+    if (event.defaultPrevented || !["ArrowUp", "ArrowDown"].includes(event.key)) return;
     event.preventDefault();
     recalled = Math.max(0, Math.min(history.length, recalled + (event.key === "ArrowUp" ? -1 : 1)));
     line.value = history[recalled] ?? "";
+    suggestions.close();
   });
   const root = stack(h("h1", {}, "Command prompt"), card(
-    note("Commands run with your permissions. Blocking and subscribing commands are refused."),
-    transcript, form("row", submit, database.label, line, h("button", {class: "primary"}, "Run"))));
+    note("Commands run with your permissions. Tab completes a word, and HELP explains a command."),
+    transcript, form("row", submit, database.input, line, h("button", {class: "primary"}, "Run")),
+    suggestions.root));
   return {root, update: database.update};
 }

@@ -11,11 +11,24 @@ const strictDecoder = new TextDecoder("utf-8", {fatal: true, ignoreBOM: true});
 const TEXT_BYTES_MAX = 64 * 1024;
 const ITEMS_MAX = 1000;
 
+/** @param {Argument} argument */
+export const bytesOf = (argument) =>
+  typeof argument === "string" ? encoder.encode(argument) : argument;
+
+/** Null unless the bytes are UTF-8. @param {Uint8Array} data */
+export function utf8Of(data) {
+  try {
+    return strictDecoder.decode(data);
+  } catch {
+    return null;
+  }
+}
+
 /** @param {Argument[][]} commands */
 export function encode(commands) {
   return new Blob(commands.flatMap((command) => [`*${command.length}\r\n`,
     ...command.flatMap((argument) => {
-      const data = typeof argument === "string" ? encoder.encode(argument) : argument.slice();
+      const data = bytesOf(argument).slice();
       return [`$${data.length}\r\n`, data, "\r\n"];
     })]));
 }
@@ -47,6 +60,12 @@ export function decode(data) {
 /** @param {number} byte */
 const hex = (byte) => `\\x${byte.toString(16).padStart(2, "0")}`;
 
+/** The character's bytes as \xHH. @param {string} character */
+export const hexOf = (character) => Array.from(encoder.encode(character), hex).join("");
+
+/** @param {string} text */
+export const visible = (text) => text.replace(/(?!\r?\n)[\p{Cc}\p{Cf}]/gu, hexOf);
+
 /**
  * Text as it is, with \xHH for binary data and for invisible characters, which could make two
  * different keys look alike.
@@ -61,13 +80,19 @@ export function textOf(reply) {
   while (end < reply.length && end > TEXT_BYTES_MAX - 3 && reply[end] >> 6 === 2) end--;
   const part = reply.subarray(0, end);
   const rest = end < reply.length ? `… (${reply.length - end} more bytes)` : "";
-  try {
-    return strictDecoder.decode(part).replace(/(?!\r?\n)[\p{Cc}\p{Cf}]/gu,
-      (character) => Array.from(encoder.encode(character), hex).join("")) + rest;
-  } catch {
-    return Array.from(part, (byte) =>
-      byte >= 32 && byte < 127 ? String.fromCharCode(byte) : hex(byte)).join("") + rest;
-  }
+  const text = utf8Of(part);
+  return (text !== null ? visible(text) : Array.from(part, (byte) =>
+    byte >= 32 && byte < 127 ? String.fromCharCode(byte) : hex(byte)).join("")) + rest;
+}
+
+/**
+ * Text without loss: a backslash is doubled, so that \xHH is always one byte.
+ * @param {Uint8Array} data
+ */
+export function escaped(data) {
+  return utf8Of(data)?.replaceAll("\\", "\\\\").replace(/(?!\n)[\p{Cc}\p{Cf}]/gu, hexOf) ??
+    Array.from(data, (byte) => byte === 92 ? "\\\\" :
+      byte >= 32 && byte < 127 ? String.fromCharCode(byte) : hex(byte)).join("");
 }
 
 /** @param {Reply | undefined} reply @returns {Reply[]} Throws an error reply. */
@@ -93,12 +118,12 @@ export function describe(reply, indent = "") {
 }
 
 /** @param {string} text The content of double quotes. */
-function unescaped(text) {
+export function unescaped(text) {
   /** @type {Record<string, string>} */
   const controls = {n: "\n", r: "\r", t: "\t", b: "\b", a: "\x07"};
   return Uint8Array.from(Array.from(text.matchAll(/\\x([0-9a-fA-F]{2})|\\(.)|[^\\]+/gsu))
-    .flatMap(([plain, code, escaped]) => code ? [parseInt(code, 16)] :
-      Array.from(encoder.encode(escaped ? controls[escaped] ?? escaped : plain))));
+    .flatMap(([plain, code, letter]) => code ? [parseInt(code, 16)] :
+      Array.from(encoder.encode(letter ? controls[letter] ?? letter : plain))));
 }
 
 /** Splits a command line into its arguments. @param {string} line */
@@ -112,4 +137,10 @@ export function split(line) {
       encoder.encode(found[3] ?? found[2].replaceAll("\\'", "'")));
   }
   return words;
+}
+
+/** The line that split() turns into these arguments. @param {Argument[]} words */
+export function join(words) {
+  return words.map((word) => escaped(bytesOf(word))).map((text) => /^[^\s"'\\]+$/.test(text) ?
+    text : `"${text.replaceAll('"', '\\"').replaceAll("\n", "\\n")}"`).join(" ");
 }

@@ -1,9 +1,11 @@
 // The map and the table of shards. Both are bounded, however many shards there are.
 // @ts-check
-import {splitShard} from "./actions.js";
-import {badge, button, card, filterBox, h, note, row, show, spread, stack, table} from "./dom.js";
-import {bytes, count, groupBy, plural, sum} from "./format.js";
-import {absence, data} from "./state.js";
+import {actionButton, splitShard} from "./actions.js";
+import {
+  badge, button, card, filterBox, h, note, pager, row, show, spread, stack, table,
+} from "./dom.js";
+import {bytes, count, groupBy, plural, some, sum} from "./format.js";
+import {absence, data, keyspaces, keyspaceTitle} from "./state.js";
 
 /** @typedef {import("./state.js").Shard} Shard */
 /** @typedef {Shard & {tone: import("./dom.js").Tone, state: string, rank: number}} Rated */
@@ -12,6 +14,26 @@ import {absence, data} from "./state.js";
 const CELLS_MAX = 120;
 const KEYSPACES_MAX = 12;
 const ROWS = 50;
+const META_SHARD = 1;
+
+/** The shard that holds the unsharded databases. @returns {Shard[]} */
+function metaShard() {
+  if (!data.status) return [];
+  const names = keyspaces().filter(({partition}) => partition === "whole").map(({name}) => name);
+  const usage = data.usage?.keyspaces.filter(({name}) => names.includes(name));
+  return [{id: META_SHARD, keyspace: "meta shard", range: "the unsharded databases of 0 to 15",
+    leader: data.status.leader, copies: data.status.nodes.map(({name}) => name),
+    operations: usage ? sum(usage, ({commands}) => commands) : null, bytes: null}];
+}
+
+/** @param {Rated} shard */
+function splitButton(shard) {
+  const keyspace = data.directory?.keyspaces.find(({name}) => name === shard.keyspace);
+  const hasFixedShards = ["primary-backup", "chain"].includes(keyspace?.replication ?? "");
+  if (!keyspace || keyspace.api || hasFixedShards) return null;
+  return actionButton("Split", () => splitShard(shard),
+    shard.leader === null ? "The shard has no leader." : shard.doing ? "The shard is busy." : "");
+}
 
 /** @param {Shard} shard @param {Set<string>} down @returns {Rated} */
 function rated(shard, down) {
@@ -42,8 +64,9 @@ function keyspaceMap(name, shards, select) {
   const loadMax = Math.max(1, ...loads);
   const isFew = shards.length <= 32;
   return stack(
-    row(h("h2", {}, name), note(`${plural(shards.length, "shard")} · ` +
-      `${count(sum(shards, (s) => s.operations))} ops/s · ${bytes(sum(shards, (s) => s.bytes))}` +
+    row(h("h2", {}, keyspaceTitle(name)), note(`${plural(shards.length, "shard")} · ` +
+      `${count(sum(shards, (s) => s.operations))} ops/s` +
+      (shards.some((s) => s.bytes !== null) ? ` · ${bytes(sum(shards, (s) => s.bytes))}` : "") +
       (size > 1 ? ` · ${size} shards per cell` : ""))),
     h("div", {class: isFew ? "cells few" : "cells"}, groups.map((group, i) => {
       const worst = group.reduce((a, b) => b.rank > a.rank ? b : a);
@@ -67,11 +90,11 @@ function legend() {
 function shardTable(shards) {
   return table(
     ["Shard", "Keyspace", "Range", "Leader", "Replicas", "Ops/s", "Size", "Hot key", "State", ""],
-    shards.map((shard) => [shard.id, shard.keyspace, shard.range, shard.leader ?? "–",
-      shard.copies.join(", "), count(shard.operations), bytes(shard.bytes),
+    shards.map((shard) => [shard.id, keyspaceTitle(shard.keyspace), shard.range,
+      shard.leader ?? "–", some(shard.copies), count(shard.operations), bytes(shard.bytes),
       h("code", {}, shard.hot_key), shard.state ? badge(shard.state, shard.tone) :
         badge("ok", "ok"),
-      button("Split", () => splitShard(shard))]), "No shard matches.");
+      splitButton(shard)]), "No shard matches.");
 }
 
 /** @param {string} initialFilter @returns {import("./state.js").Page} */
@@ -96,33 +119,27 @@ export function shardsPage(initialFilter) {
   function update() {
     if (!data.shards) return show(content, note(absence("shards")));
     const {shards, total, reason} = data.shards;
-    if (shards.length === 0) {
-      return show(content, note("There are no sharded keyspaces. Databases 0 to 15 are in the " +
-        "meta shard, of which every node has a replica."));
-    }
     const down = new Set(data.status?.nodes.filter((n) => !n.reachable).map((n) => n.name));
-    const found = shards.map((shard) => rated(shard, down))
+    const found = [...metaShard(), ...shards].map((shard) => rated(shard, down))
       .filter((shard) => matches(shard, filter.value.trim()));
-    const keyspaces = Array.from(groupBy(found, (shard) => shard.keyspace));
+    const maps = Array.from(groupBy(found, (shard) => shard.keyspace));
     const listed = found.filter((shard) => selected?.has(shard.id) ?? true)
       .sort((a, b) => b.rank - a.rank || (b.operations ?? 0) - (a.operations ?? 0) || a.id - b.id);
     if (first >= listed.length) first = 0;
-    const last = Math.min(first + ROWS, listed.length);
     show(content,
       total !== undefined &&
         note(`This node's own copy of the directory is shown (${count(shards.length)} of ` +
           `${count(total)} shards). It may be stale, and lacks hot keys and moves. ` +
           `Reason: ${reason}`),
       card(spread(h("h2", {}, "Shards and their leaders, in key order"), legend()),
-        keyspaces.slice(0, KEYSPACES_MAX).map(([name, all]) => keyspaceMap(name, all, select)),
-        keyspaces.length > KEYSPACES_MAX &&
-          note(`Filter to see ${plural(keyspaces.length - KEYSPACES_MAX, "more keyspace")}.`)),
+        maps.slice(0, KEYSPACES_MAX).map(([name, all]) => keyspaceMap(name, all, select)),
+        maps.length > KEYSPACES_MAX &&
+          note(`Filter to see ${plural(maps.length - KEYSPACES_MAX, "more keyspace")}.`)),
       card(spread(h("h2", {}, "Problems and moves first, then by load"),
         row(selected && button("Show all", () => select(null)),
-          note(`${count(Math.min(first + 1, last))}–${count(last)} of ${count(listed.length)}`),
-          button("Previous", () => turnTo(first - ROWS), {disabled: first === 0}),
-          button("Next", () => turnTo(last), {disabled: last === listed.length}))),
-      shardTable(listed.slice(first, last))));
+          pager(first, ROWS, listed.length, turnTo))),
+      shardTable(listed.slice(first, first + ROWS))));
   }
-  return {root: stack(spread(h("h1", {}, "Shards"), filter), content), update, sources: ["shards"]};
+  const root = stack(spread(h("h1", {}, "Shards"), filter), content);
+  return {root, update, sources: ["shards", "usage"]};
 }

@@ -1,13 +1,12 @@
 // Polls the node and holds what it has answered. Each source is polled on its own, so that one
 // that waits for a quorum delays no other. docs/reference/http-api.md describes the fields.
 // @ts-check
-import {HttpError, json, messageOf, request} from "./api.js";
+import {isRejection, json, logOut, messageOf} from "./api.js";
 import {sum} from "./format.js";
-import {parseMetrics, percentile} from "./metrics.js";
 
 /**
- * @typedef {{name: string, reachable: boolean, voter: boolean, disk?: string, clock?: string,
- *   consistency?: string, consistency_detail?: string, version?: string, redis?: string,
+ * @typedef {{name: string, reachable: boolean, voter: boolean, role?: string, lag?: number,
+ *   disk?: string, clock?: string, peer?: string, version?: string, redis?: string,
  *   redis_tls?: string, http?: string, uptime_seconds?: number, disk_free_bytes?: number}} Member
  * @typedef {{name: string, labels: Record<string, string>, draining: boolean, copies?: number,
  *   leads?: number, reads?: number, writes?: number, processor_percent?: number,
@@ -15,9 +14,10 @@ import {parseMetrics, percentile} from "./metrics.js";
  * @typedef {{id: number, keyspace: string, range: string, leader: string | null, copies: string[],
  *   operations: number | null, bytes: number | null, hot_key?: string | null, doing?: string,
  *   failure?: string}} Shard
- * @typedef {{name: string, database: number, partition: string, replication: string,
- *   replicas: number, shards: number, led: number, bytes: number, operations: number, api?: string,
- *   mode?: string, promises: Record<string, string>,
+ * @typedef {{name: string, database: number, partition: string, replication?: string,
+ *   replicas?: number, shards: number, bytes?: number, api?: string, mode?: string,
+ *   promises?: Record<string, string>, priority?: string, max_ops?: number, max_size?: number,
+ *   max_bandwidth?: number, max_connections?: number,
  *   move?: {to: string, step: string, keys: number}}} Keyspace
  * @typedef {{database: number, maxmemory: number, maxmemory_policy: string}} SizeLimit
  * @typedef {{site: string, state: string, lag_ms: number | null, conflicts: number | null,
@@ -25,14 +25,30 @@ import {parseMetrics, percentile} from "./metrics.js";
  * @typedef {{point: number, time_ms?: number, stands_on?: number | null, bytes?: number,
  *   trouble: string | null}} RestorePoint
  * @typedef {{changes_keyspace?: string, changes_lag_ms?: number, change_streams?: number}} Streams
+ * @typedef {{kind: string, severity: "info" | "warning" | "critical", subject: string,
+ *   summary: string, impact: string, advice: string, command: string}} Finding
+ * @typedef {{name: string, reachable: boolean, silent_ms: number,
+ *   round_trips_ms: Record<string, number | null>}} Contact
+ * @typedef {{commands: number, errors: number, throttled: number, hits: number, misses: number,
+ *   connections: number, received_bytes: number, sent_bytes: number, cpu_percent: number,
+ *   p50_ms: number, p99_ms: number}} Rates
+ * @typedef {Rates & {name: string, error_codes: Record<string, number>}} Usage
+ * @typedef {Rates & {at_ms: number, nodes: number, evictions: number, disk_bytes: number,
+ *   keyspaces: Record<string, number>}} Sample
+ * @typedef {{step_ms: number, samples: Sample[], missing_nodes: string[]}} History
+ * @typedef {{command: string, keyspace: string, count: number, total_ms: number, max_ms: number,
+ *   last_at_ms: number, nodes: string[]}} SlowGroup
  */
 /**
- * @typedef {object} Data A source is absent until it answers, and again when it fails.
+ * @typedef {object} Answers
  * @property {{leader: string | null, engine: string, cluster_version: number,
- *   nodes: (Member & Streams)[], waiting_for?: string, warnings?: string[],
- *   unfinished_restore?: boolean}} [status]
- * @property {{nodes: Placement[], without_leader: number, under_replicated: number,
- *   short_of_backups: number, copying: number, shortcomings: string[]}} [placement]
+ *   nodes: (Member & Streams)[], last_backup?: {time_ms: number},
+ *   standby?: {role: string}}} [status]
+ * @property {{status: "healthy" | "warning" | "critical", summary: string, findings: Finding[],
+ *   nodes: Contact[]}} [health]
+ * @property {{keyspaces: Usage[], missing_nodes: string[]}} [usage]
+ * @property {{commands: SlowGroup[], missing_nodes: string[]}} [slow]
+ * @property {{nodes: Placement[], copying: number}} [placement]
  * @property {{keyspaces: Keyspace[], nodes: Placement[], limits: SizeLimit[]}} [directory]
  * @property {{shards: Shard[], total?: number, reason?: string}} [shards] `total` and `reason`:
  *   the list is the node's own copy, and why.
@@ -42,29 +58,31 @@ import {parseMetrics, percentile} from "./metrics.js";
  *   lag_ms: number | null, error: string | null}} [standby]
  * @property {{keyspaces: {name: string, links: Link[]}[]}} [sites]
  * @property {{directory: string | null, state?: string, started_ms?: number, output?: string,
- *   points?: RestorePoint[], list_error?: string}} [backups]
- * @property {import("./metrics.js").Reading} [metrics]
+ *   every_ms?: number, points?: RestorePoint[], list_error?: string}} [backups]
  */
-/** @typedef {keyof Data} Source */
-/** @typedef {{at: number, values: (number | null)[]}} Sample */
-/** @typedef {{root: HTMLElement, update: () => void, sources?: Source[]}} Page */
-
-export const HISTORY_MS = 10 * 60_000;
-const POLL_MS = 2000;
 /**
- * The sources of the health summary and the charts, which are polled on every page.
- * @type {Source[]}
+ * @typedef {"10m" | "1h" | "24h"} Span
+ * @typedef {Answers & Partial<Record<Span, History>>} Data A source is absent until it answers, and
+ *   again when it fails.
+ * @typedef {keyof Data} Source
+ * @typedef {{root: HTMLElement, update: () => void, sources?: Source[]}} Page
  */
-const ALWAYS = ["status", "metrics", "placement", "directory", "standby", "sites"];
+
+const POLL_MS = 2000;
+const UNSHARDED_DATABASES = 16;
+/** @type {Source[]} */
+const ON_EVERY_PAGE = ["status", "health", "directory"];
 /** @type {Source[]} */
 const NEED_LEADER = ["placement", "standby", "sites"];
+/** Every node contributes to these. @type {Source[]} */
+const FROM_ALL_NODES = ["status", "health", "usage", "slow"];
+/** @type {Partial<Record<Source, number>>} */
+const HISTORY_POLL_MS = {"10m": 5000, "1h": 15_000, "24h": 60_000};
 
 /** @type {Data} */
 export const data = {};
 /** @type {Partial<Record<Source, string>>} */
 export const errors = {};
-/** @type {Record<"throughput" | "local" | "latency" | "disk", Sample[]>} */
-export const history = {throughput: [], local: [], latency: [], disk: []};
 
 /** @param {string} reason */
 const localShards = async (reason) => ({...await json("admin/console/shards"), reason});
@@ -72,7 +90,12 @@ const localShards = async (reason) => ({...await json("admin/console/shards"), r
 /** @type {Record<Source, () => Promise<any>>} */
 const LOADERS = {
   status: () => json("status"),
-  metrics: async () => parseMetrics(await (await request("metrics")).text()),
+  health: () => json("admin/health"),
+  usage: () => json("admin/usage"),
+  slow: () => json("admin/slow"),
+  "10m": () => json("admin/history/10m"),
+  "1h": () => json("admin/history/1h"),
+  "24h": () => json("admin/history/24h"),
   placement: () => json("admin/nodes"),
   directory: () => json("admin/console/directory"),
   standby: () => json("admin/standby"),
@@ -86,53 +109,32 @@ const LOADERS = {
 
 /** When each source is due; Infinity while a request runs. @type {Map<Source, number>} */
 const due = new Map();
-let watcher = {onChange: () => {}, onLoggedOut: () => {}, sources: () => ALWAYS};
-
-/** @param {Sample[]} samples @param {(number | null)[]} values */
-function record(samples, values) {
-  samples.push({at: Date.now(), values});
-  while (samples[0].at < Date.now() - HISTORY_MS) samples.shift();
-}
-
-/** @param {Source} source @param {import("./metrics.js").Reading | undefined} before */
-function extendHistory(source, before) {
-  const {placement, metrics} = data;
-  if (source === "placement" && placement) {
-    const {nodes} = placement;
-    record(history.throughput, [sum(nodes, (n) => n.reads), sum(nodes, (n) => n.writes)]);
-    record(history.disk, [sum(nodes, (n) => n.disk_used_bytes)]);
-  }
-  if (source === "metrics" && metrics && before && metrics.uptime > before.uptime) {
-    const seconds = metrics.uptime - before.uptime;
-    record(history.local,
-      [(metrics.reads - before.reads) / seconds, (metrics.writes - before.writes) / seconds]);
-    record(history.latency, [percentile(before, metrics, 0.5), percentile(before, metrics, 0.99)]);
-  }
-}
+let watcher = {onChange: () => {}, sources: () => ON_EVERY_PAGE};
 
 /**
  * Large clusters are polled less often, because an answer costs them more.
  * @param {Source} source
  */
 function intervalOf(source) {
-  if (source === "status") return POLL_MS + 30 * (data.status?.nodes.length ?? 0);
-  if (source === "metrics" || source === "events" || source === "backups") return POLL_MS;
+  const nodes = data.status?.nodes.length ?? 0;
+  const history = HISTORY_POLL_MS[source];
+  if (history && data[source]) return history + 300 * nodes;
+  if (FROM_ALL_NODES.includes(source)) return POLL_MS + 30 * nodes;
+  if (source === "events" || source === "backups") return POLL_MS;
   return POLL_MS + sum(data.directory?.keyspaces ?? [], (keyspace) => keyspace.shards);
 }
 
 /** @param {Source} source */
 async function load(source) {
   due.set(source, Infinity);
-  const before = data.metrics;
   try {
     if (NEED_LEADER.includes(source) && data.status?.leader === null) {
       throw new Error("Not available while the cluster has no leader.");
     }
     data[source] = await LOADERS[source]();
     delete errors[source];
-    extendHistory(source, before);
   } catch (error) {
-    if (error instanceof HttpError && error.status === 401) watcher.onLoggedOut();
+    if (isRejection(error)) logOut();
     delete data[source];
     errors[source] = messageOf(error);
   }
@@ -143,7 +145,7 @@ async function load(source) {
 /** @param {boolean} isForced Also loads the sources that are not due. */
 export function poll(isForced = false) {
   if (document.hidden) return;
-  for (const source of new Set([...ALWAYS, ...watcher.sources()])) {
+  for (const source of new Set([...ON_EVERY_PAGE, ...watcher.sources()])) {
     const at = due.get(source) ?? 0;
     if (at <= Date.now() || (isForced && at !== Infinity)) void load(source);
   }
@@ -167,3 +169,19 @@ export function members() {
     return {...placement, ...member};
   });
 }
+
+/**
+ * All keyspaces. The directory has no record of the databases that are in the meta shard.
+ * @returns {Keyspace[]}
+ */
+export function keyspaces() {
+  const recorded = data.directory?.keyspaces ?? [];
+  const taken = new Set(recorded.map(({database}) => database));
+  return [...recorded, ...Array.from({length: UNSHARDED_DATABASES}, (_, database) =>
+    ({name: String(database), database, partition: "whole", shards: 0}))
+    .filter(({database}) => !taken.has(database))];
+}
+
+/** The server calls databases 0 to 15 by their number. @param {string} name */
+export const keyspaceTitle = (name) =>
+  /^(\d|1[0-5])$/.test(name) ? `database ${name}` : name;
