@@ -2,7 +2,7 @@
 import {spawn} from "node:child_process";
 import {once} from "node:events";
 import {mkdtempSync, readFileSync, rmSync, writeFileSync} from "node:fs";
-import {createServer} from "node:net";
+import {connect, createServer} from "node:net";
 import {tmpdir} from "node:os";
 import {join} from "node:path";
 import {createInterface} from "node:readline";
@@ -74,6 +74,14 @@ export class Cluster {
     const response = await this.fetch(`console/command?db=${database}`, encode(commands));
     if (!response.ok) throw new Error(await response.text());
     return decode(new Uint8Array(await response.arrayBuffer()));
+  }
+
+  // Opens an idle Redis connection, which ends with the node.
+  async connect(database) {
+    const [host, port] = this.nodes[0].redis.split(":");
+    const socket = connect(Number(port), host).on("error", () => {});
+    socket.write(`AUTH ${this.password}\r\nSELECT ${database}\r\nPING\r\n`);
+    await once(socket.resume(), "data");
   }
 
   // Creates the administrator of the manual's example, and returns the arguments of logIn().

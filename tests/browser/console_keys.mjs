@@ -27,7 +27,7 @@ async function open(page, ...path) {
 
 async function edit(page, scope, label, inputs, command) {
   await press(scope, label);
-  for (const [i, text] of inputs.entries()) await page.locator("textarea").nth(i).fill(text);
+  for (const [i, text] of inputs.entries()) await page.locator("dialog .mono").nth(i).fill(text);
   await confirm(page, label === "Edit" ? "Save" : label, command);
 }
 
@@ -194,6 +194,10 @@ async function checkOtherKinds(page, cluster) {
   await cluster.admin("keyspace/create", {name: "k8s", database: 20, api: "etcd", replicas: 1});
   await cluster.admin("keyspace/create",
     {name: "carts", database: 21, replication: "leaderless", replicas: 1});
+  await cluster.admin("site/add", {name: "us", addresses: [cluster.nodes[0].redis]});
+  await cluster.admin("keyspace/create", {name: "shared", database: 22, replicas: 1,
+    replication: "multi-leader", sites: ["eu", "us"]});
+  await cluster.redis(22, ["SET", "text", "1"], ["HSET", "hash", "a", "1"]);
   const lease = await read(cluster, 20, "OSTRAKA.LEASE", "GRANT", "36000");
   await cluster.redis(20, ["SET", "/app/color", "blue"], ["SET", "/app/lock", "1", "LEASE", lease]);
   await cluster.redis(21, ["SET", "cart:1", "milk", "EX", "36000"]);
@@ -210,6 +214,23 @@ async function checkOtherKinds(page, cluster) {
   await edit(page, await open(page, "cart:", "cart:1"), "Edit", ["eggs"], /eggs KEEPTTL$/);
   assert.equal(await read(cluster, 21, "GET", "cart:1"), "eggs");
   assert.ok(Number(await read(cluster, 21, "TTL", "cart:1")) > 35_000);
+
+  await page.getByLabel("Keyspace").selectOption("shared (22)");
+  await edit(page, await open(page, "text"), "Edit", ["2"], /^SET text 2 XX KEEPTTL$/);
+  await edit(page, await open(page, "hash"), "Edit", ["2"], /^HSET hash a 2$/);
+  await edit(page, page, "Add field", ["b", "3"], /^HSETNX hash b 3$/);
+  assert.equal(await read(cluster, 22, "HMGET", "hash", "a", "b"), "2 3");
+}
+
+async function checkStandby(page) {
+  await page.route("**/status", async (route) => route.fulfill(
+    {json: {...await (await route.fetch()).json(), standby: {role: "standby"}}}));
+  await visit(page, "Keyspaces");
+  await page.getByRole("button", {name: "Create keyspace", disabled: true}).waitFor();
+  await visit(page, "Keys");
+  assert.deepEqual(await (await open(page, "set")).getByRole("button").allTextContents(),
+    ["Refresh"]);
+  await page.unroute("**/status");
 }
 
 export async function checkKeyBrowser(page, cluster) {
@@ -220,9 +241,10 @@ export async function checkKeyBrowser(page, cluster) {
   await checkCollections(page, cluster);
   await checkPagesOfItems(page, cluster);
   await checkOtherKinds(page, cluster);
+  await checkStandby(page);
 }
 
-// The page is logged in as a viewer. The admin bob may read public:*, and set own:*.
+// The page is logged in as a viewer. console_test.mjs has the users' rules.
 export async function checkRestrictedUsers(page) {
   const buttonsOf = async (...path) =>
     (await open(page, ...path)).getByRole("button").allTextContents();
@@ -235,4 +257,10 @@ export async function checkRestrictedUsers(page) {
   await sees(await open(page, "private:", "private:a"), "NOPERM");
   await rowOf(page, "private:a no access").waitFor();
   await inspect(page, "restricted_keys");
+
+  await press(page, "Log out");
+  await logIn(page, "secret", "eve");
+  await sees(page.locator("#keys"), "NOPERM");
+  await page.getByLabel("Keyspace").selectOption("database 1");
+  assert.deepEqual(await buttonsOf("hers"), ["Refresh", "Set TTL", "Delete key"]);
 }

@@ -18,13 +18,14 @@ async function runLoad(cluster, load) {
 
 async function checkCharts(page) {
   await visit(page, "Overview");
-  const aboveZero = (name) => new RegExp(`^${name} [\\d.,]*[1-9]`);
+  const aboveZero = (name) => new RegExp(`^${name}: [\\d.,]*[1-9]`);
   for (const [title, series] of [["Commands per second", "all"], ["Errors per second", "errors"],
     ["Commands per second by keyspace", "database 2"], ["Evictions per second", "keys"],
-    ["Commands per second by keyspace", "orders"], ["Latency on the slowest node", "p99"]]) {
+    ["Commands per second by keyspace", "orders"], ["Latency on the slowest node", "p99"],
+    ["Connections", "open"]]) {
     await sees(legend(page, title), aboveZero(series));
   }
-  await sees(legend(page, "Hit rate"), /^hits [45]\d(\.\d)? %/);
+  await sees(legend(page, "Hit rate"), /^hits: [45]\d(\.\d)? %/);
   await page.getByRole("row", {name: /^database 2 2 unsharded/}).waitFor();
   await inspect(page, "overview");
 }
@@ -59,14 +60,9 @@ export async function checkMonitoring(page, cluster) {
     {name: "orders", database: 16, replicas: 1, shards: 1, maxmemory: 2 ** 18, max_ops: 5000});
   await cluster.redis(2, ["CONFIG", "SET", "maxmemory-policy", "allkeys-lru", "maxmemory", "1mb"]);
   const load = {isStopped: false};
-  const running = runLoad(cluster, load);
-  try {
-    await checkCharts(page);
-    await checkFullKeyspace(page, cluster);
-  } finally {
-    load.isStopped = true;
-    await running;
-  }
+  await cluster.connect(2);
+  await Promise.all([runLoad(cluster, load), checkCharts(page)
+    .then(() => checkFullKeyspace(page, cluster)).finally(() => load.isStopped = true)]);
   await checkFailingSchedule(page);
 
   // A new page shows the load that has ended.
@@ -93,7 +89,7 @@ export async function checkDayOfHistory(page) {
   assert.equal(line.match(/M/g).length, 2, "the missing sample interrupts the line");
   assert.equal(line.match(/[ML]/g).length, 142, "the incomplete sample is left out");
   const byKeyspace = await legend(page, "Commands per second by keyspace").allTextContents();
-  assert.deepEqual(byKeyspace.map((text) => text.split(" ")[0]),
+  assert.deepEqual(byKeyspace.map((text) => text.split(":")[0]),
     ["keyspace2", "keyspace3", "keyspace4", "keyspace5", "keyspace6", "(other)"]);
 
   const latest = await legend(page, "Commands per second").textContent();

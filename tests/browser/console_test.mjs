@@ -231,6 +231,7 @@ async function checkLostNodes(page) {
   await inspect(page, "no_quorum");
   await visit(page, "Keyspaces");
   await page.getByRole("button", {name: "Create keyspace", disabled: true}).waitFor();
+  await page.getByRole("row", {name: /^database 0 .* no quorum$/}).waitFor();
   await inspect(page, "no_quorum_keyspaces");
   await visit(page, "Shards");
   await sees(page, "own copy of the directory");
@@ -338,10 +339,12 @@ const TESTS = {
   async roles() {
     const users = join(cluster.folder, "users");
     writeFileSync(users, ["user ann on >secret ~public:* +@all role=viewer",
+      "user eve on >secret ~* +@all -set db=1 role=admin",
       "user bob on >secret %R~public:* ~own:* +@all -@dangerous -del role=admin\n"].join("\n"),
     {mode: 0o600});
     await cluster.start(["a"], "secret2", () => ["--aclfile", users]);
     await cluster.redis(0, ["MSET", "public:a", "1", "private:a", "2", "own:a", "3"]);
+    await cluster.redis(1, ["SET", "hers", "4"]);
     const page = await openConsole(browser, cluster.url, complaints);
     await logIn(page, "secret", "ann");
     await visit(page, "Prompt");

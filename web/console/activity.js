@@ -20,7 +20,8 @@ function slowCommands() {
   const {commands, missing_nodes} = data.slow;
   return [
     table(["Command", "Keyspace", "Count", "Total", "Mean", "Slowest", "Latest", "Nodes"],
-      commands.slice(0, GROUPS_MAX).map((group) => [h("code", {}, group.command.toUpperCase()),
+      commands.slice(0, GROUPS_MAX).map((group) => [
+        h("code", {}, group.command.toUpperCase().replace("|", " ")),
         keyspaceLink(group.keyspace), count(group.count), duration(group.total_ms),
         duration(group.total_ms / group.count), duration(group.max_ms), time(group.last_at_ms),
         some(group.nodes)]), "No command has exceeded slowlog-log-slower-than."),

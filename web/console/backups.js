@@ -4,7 +4,7 @@ import {actionButton, actionsNote, backUp, backupCommand} from "./actions.js";
 import {session} from "./api.js";
 import {badge, card, commandLine, facts, h, note, row, show, spread, stack, table} from "./dom.js";
 import {findingsCard, findingsOfKind} from "./findings.js";
-import {bytes, duration, plural, time} from "./format.js";
+import {ago, bytes, duration, plural, time} from "./format.js";
 import {mayRun} from "./permissions.js";
 import {absence, data} from "./state.js";
 
@@ -18,7 +18,7 @@ function scheduleCard(interval) {
     ["Interval", interval ? `every ${duration(interval)}` :
       "None. Start the nodes with --backup-dir and --backup-every to schedule backups."],
     ["Last complete backup", data.status && (last === undefined ? "never" :
-      `${time(last)}, ${duration(Math.max(1000, Date.now() - last))} ago`)]]));
+      `${time(last)}, ${ago(Date.now() - last)}`)]]));
 }
 
 /** @param {NonNullable<import("./state.js").Data["backups"]>} backups */

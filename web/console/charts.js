@@ -26,7 +26,7 @@ const INTERVALS_MAX = 4;
  * Round values from 0 to at least `top`: multiples of 1, 2 or 5, or of a power of two for bytes.
  * @param {number} top @param {boolean} isBinary
  */
-export function valueTicks(top, isBinary) {
+function valueTicks(top, isBinary) {
   const least = top / INTERVALS_MAX;
   const power = 10 ** Math.floor(Math.log10(least));
   const step = isBinary ? 2 ** Math.ceil(Math.log2(least)) :
@@ -69,7 +69,7 @@ export function drawChart({title, series, format, top = 1}, timeline) {
   }).join("");
   return card(title,
     row(series.map(([name, values], i) => h("span", {class: `series${i}`},
-      badge(`${name} ${format(values.at(marked ?? -1))}`)))),
+      badge(`${name}: ${format(values.at(marked ?? -1))}`)))),
     svg("svg", {class: "chart", viewBox: `0 0 ${WIDTH} ${HEIGHT}`, role: "img",
       "aria-label": title},
     ticks.flatMap((value) => [svg("line", {x1: LEFT, x2: RIGHT, y1: y(value), y2: y(value)}),

@@ -44,7 +44,7 @@ export function completion(input, unusable) {
     input.setAttribute("aria-expanded", String(suggestions.length > 0));
     input.setAttribute("aria-activedescendant", active < 0 ? "" : `suggestion${active}`);
     show(root,
-      command && h("p", {id: "syntax"}, h("code", {}, command.syntax), " ",
+      command && h("div", {id: "syntax", class: "row"}, h("code", {}, command.syntax),
         h("span", {class: "muted"}, command.summary)),
       h("div", {id: "suggestions", role: "listbox"}, suggestions.map(({word, detail}, i) =>
         h("div", {id: `suggestion${i}`, role: "option", "aria-selected": i === active,

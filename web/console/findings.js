@@ -1,6 +1,6 @@
 // Shows the server's health findings. The console itself never decides what is wrong.
 // @ts-check
-import {badge, card, commandLine, facts, h, note, row} from "./dom.js";
+import {badge, card, commandLine, facts, h, note} from "./dom.js";
 import {groupBy, plural, some} from "./format.js";
 import {data, errors} from "./state.js";
 
@@ -28,13 +28,20 @@ export const findingsAbout = (name) =>
 export const findingsOfKind = (...kinds) =>
   data.health?.findings.filter(({kind}) => kinds.includes(kind)) ?? [];
 
+/**
+ * An unsharded database also has the findings of the meta shard.
+ * @param {import("./state.js").Keyspace} keyspace
+ */
+export const findingsOfKeyspace = ({name, partition}) => [
+  ...partition === "whole" ? findingsOfKind("no_quorum", "no_leader") : [], ...findingsAbout(name)];
+
 /** @param {Finding[]} findings The most severe comes first. @returns {Tone} */
 export const toneOf = (findings) => findings[0]?.severity ?? "ok";
 
 /** @param {Finding} finding */
 function findingView({kind, severity, summary, impact, advice, command}) {
   return h("div", {class: `finding ${severity}`, "data-kind": kind},
-    row(badge(severity, severity), h("b", {}, summary)),
+    h("p", {}, badge(severity, severity), " ", h("b", {}, summary)),
     facts([["Effect on clients", impact], ["Next step", advice]]), commandLine(command));
 }
 

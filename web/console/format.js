@@ -36,6 +36,9 @@ export function duration(ms) {
   return ms < 172800e3 ? `${Math.round(ms / 3600e3)} h` : `${Math.round(ms / 86400e3)} days`;
 }
 
+/** @param {number} ms */
+export const ago = (ms) => `${duration(1000 * Math.max(1, Math.floor(ms / 1000)))} ago`;
+
 /** @param {Figure} ms Unix time. */
 export function time(ms) {
   return typeof ms === "number" ? new Date(ms).toLocaleString("sv-SE") : UNKNOWN;

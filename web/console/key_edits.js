@@ -7,7 +7,7 @@ import {findingsOfKind} from "./findings.js";
 import {VALUE_BYTES_MAX} from "./key_types.js";
 import {mayRun} from "./permissions.js";
 import {bytesOf, join, textOf} from "./resp.js";
-import {data, keyspaceTitle} from "./state.js";
+import {isPrimary, keyspaceTitle} from "./state.js";
 import {editable, nameOf} from "./value_text.js";
 
 /** @typedef {import("./resp.js").Argument} Argument */
@@ -138,7 +138,7 @@ const initialInputs = (edit) => (edit.inputs ?? []).map(([, value]) => bytesOf(v
  * @param {Target} target @param {Edit[]} edits
  */
 export async function possibleEdits({keyspace}, edits) {
-  if ((data.status?.standby?.role ?? "primary") !== "primary") return new Set();
+  if (!isPrimary()) return new Set();
   const isFull = findingsOfKind("keyspace_full").some(({subject}) => subject === keyspace.name);
   const needs = edits.flatMap((edit) =>
     [...edit.commands(...initialInputs(edit)), ...(edit.checks ?? []).map(([command]) => command)]
@@ -177,8 +177,9 @@ async function apply(database, {checks = [], ifZero}, commands) {
 export function confirmEdit({keyspace, key}, edit, onDone) {
   const editors = (edit.inputs ?? []).map(([label, value]) => {
     const {text, isEscaped, parse} = editable(bytesOf(value));
-    const rows = ["Value", "Element"].includes(label) ? 8 : 1;
-    const field = h("textarea", {class: "mono", rows, spellcheck: "false"}, text);
+    const attributes = {class: "mono", spellcheck: "false"};
+    const field = ["Value", "Element"].includes(label) ?
+      h("textarea", {...attributes, rows: 8}, text) : h("input", {...attributes, value: text});
     return {label: isEscaped ? `${label}, with \\xHH for a byte and \\\\ for a backslash` : label,
       field, read: () => parse(field.value)};
   });

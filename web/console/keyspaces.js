@@ -4,10 +4,10 @@ import {actionButton, actionsNote, createKeyspace} from "./actions.js";
 import {
   badge, card, facts, filterBox, h, link, note, pager, row, show, spread, stack,
 } from "./dom.js";
-import {findingsAbout, findingsCard} from "./findings.js";
+import {findingsCard, findingsOfKeyspace} from "./findings.js";
 import {bytes, count, plural, rate} from "./format.js";
 import {historySection, keyspaceChart} from "./history.js";
-import {absence, data, keyspaces, keyspaceTitle} from "./state.js";
+import {absence, data, isPrimary, keyspaces, keyspaceTitle} from "./state.js";
 import {kindOf, missingNote, usageTable} from "./usage.js";
 
 /** @typedef {import("./state.js").Keyspace} Keyspace */
@@ -15,8 +15,8 @@ import {kindOf, missingNote, usageTable} from "./usage.js";
 const ROWS = 50;
 /** @type {Record<string, string>} */
 const META_SHARD_PROMISES = {
-  write: "acknowledged when on the disks of a majority of the meta shard's voters",
-  read: "linearizable"};
+  write: "A write is acknowledged when a majority of the meta shard's voters has it on disk.",
+  read: "A read returns the latest acknowledged write (linearizable)."};
 
 /** @returns {import("./state.js").Page} */
 export function keyspacesPage() {
@@ -29,7 +29,8 @@ export function keyspacesPage() {
     update();
   }
   function update() {
-    show(create, actionButton("Create keyspace", createKeyspace, "", {class: "primary"}));
+    show(create, actionButton("Create keyspace", createKeyspace,
+      isPrimary() ? "" : "Create keyspaces on the primary cluster.", {class: "primary"}));
     if (!data.directory) return show(content, note(absence("directory")));
     const names = keyspaces().filter((keyspace) => [keyspaceTitle(keyspace.name), kindOf(keyspace)]
       .some((text) => text.includes(filter.value))).map(({name}) => name);
@@ -74,7 +75,7 @@ function details(keyspace) {
   const {name, promises = META_SHARD_PROMISES} = keyspace;
   const codes = Object.entries(
     data.usage?.keyspaces.find((usage) => usage.name === name)?.error_codes ?? {});
-  return [heading(keyspace), findingsCard(findingsAbout(name)),
+  return [heading(keyspace), findingsCard(findingsOfKeyspace(keyspace)),
     card("Usage now", usageTable([name], ""), codes.length > 0 &&
       row(note("Errors per second:"),
         codes.map(([code, each]) => badge(`${code} ${rate(each)}`, "warning")))),

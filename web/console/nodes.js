@@ -2,7 +2,7 @@
 // @ts-check
 import {badge, facts, filterBox, h, link, note, row, show, spread, stack} from "./dom.js";
 import {findingsAbout, toneOf} from "./findings.js";
-import {bytes, count, duration, groupBy, plural} from "./format.js";
+import {ago, bytes, count, duration, groupBy, plural} from "./format.js";
 import {absence, data, members} from "./state.js";
 
 /** @typedef {ReturnType<typeof members>[0]} ClusterNode */
@@ -28,7 +28,7 @@ export function nodeBadges(node) {
 export function lastSeen({name, reachable}) {
   if (reachable) return "now";
   const silence = data.health?.nodes.find((node) => node.name === name)?.silent_ms;
-  return silence ? `${duration(Math.ceil(silence / 1000) * 1000)} ago` : "unknown";
+  return silence ? ago(silence) : "unknown";
 }
 
 /** @param {ClusterNode} node @returns {[string, import("./dom.js").Child][]} */
@@ -38,8 +38,8 @@ export function nodeFacts(node) {
       `${count(loadOf(node))} ops/s, ${count(node.processor_percent)} % CPU`],
     ["Shards", link("shards", `node=${node.name}`, node.copies === undefined ? "show" :
       `${plural(node.copies, "replica")}, leads ${count(node.leads)}`)],
-    ["Disk", node.reachable &&
-      `${bytes(node.disk_used_bytes)} used, ${bytes(node.disk_free_bytes)} free`],
+    ["Disk", node.reachable && `${bytes(node.disk_free_bytes)} free` +
+      (node.disk_used_bytes === undefined ? "" : `, ${bytes(node.disk_used_bytes)} used`)],
     ["Memory", node.reachable && node.memory_bytes !== undefined && bytes(node.memory_bytes)],
     ["Redis", node.redis || node.redis_tls],
     ["HTTP", node.http],

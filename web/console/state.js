@@ -160,6 +160,9 @@ export function startPolling(given) {
 /** What to show in place of an absent source. @param {Source} source */
 export const absence = (source) => errors[source] ?? "Loading…";
 
+/** A standby, and a fenced former primary, refuse writes and new keyspaces. */
+export const isPrimary = () => (data.status?.standby?.role ?? "primary") === "primary";
+
 /** Each member with its placement, or with what the local directory says about it. */
 export function members() {
   const placed = new Map((data.placement ?? data.directory)?.nodes.map((n) => [n.name, n]));

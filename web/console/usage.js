@@ -1,7 +1,7 @@
 // What each keyspace's clients are doing now.
 // @ts-check
 import {badge, link, note, table} from "./dom.js";
-import {findingsAbout} from "./findings.js";
+import {findingsOfKeyspace} from "./findings.js";
 import {bytes, count, duration, percent, rate, some} from "./format.js";
 import {data, keyspaces, keyspaceTitle} from "./state.js";
 
@@ -45,7 +45,8 @@ export function usageTable(names, whenEmpty) {
   const usage = new Map(data.usage?.keyspaces.map((rates) => [rates.name, rates]));
   return table(["Keyspace", "Database", "Kind", "Size", ...COLUMNS.map(([title]) => title), ""],
     names.map((name) => {
-      const [keyspace, rates, [finding]] = [known.get(name), usage.get(name), findingsAbout(name)];
+      const [keyspace, rates] = [known.get(name), usage.get(name)];
+      const finding = keyspace && findingsOfKeyspace(keyspace)[0];
       return [keyspaceLink(name), keyspace?.database, keyspace && kindOf(keyspace),
         bytes(keyspace?.shards ? keyspace.bytes : null),
         ...COLUMNS.map(([, textOf]) => rates ? textOf(rates) : "–"),
