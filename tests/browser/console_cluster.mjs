@@ -76,11 +76,11 @@ export class Cluster {
     return decode(new Uint8Array(await response.arrayBuffer()));
   }
 
-  // Opens an idle Redis connection, which ends with the node.
+  // Opens a Redis connection that has used the database. It ends with the node.
   async connect(database) {
     const [host, port] = this.nodes[0].redis.split(":");
     const socket = connect(Number(port), host).on("error", () => {});
-    socket.write(`AUTH ${this.password}\r\nSELECT ${database}\r\nPING\r\n`);
+    socket.write(`AUTH ${this.password}\r\nSELECT ${database}\r\nEXISTS key\r\n`);
     await once(socket.resume(), "data");
   }
 

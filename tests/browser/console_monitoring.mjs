@@ -21,10 +21,11 @@ async function checkCharts(page) {
   const aboveZero = (name) => new RegExp(`^${name}: [\\d.,]*[1-9]`);
   for (const [title, series] of [["Commands per second", "all"], ["Errors per second", "errors"],
     ["Commands per second by keyspace", "database 2"], ["Evictions per second", "keys"],
-    ["Commands per second by keyspace", "orders"], ["Latency on the slowest node", "p99"],
-    ["Connections", "open"]]) {
+    ["Commands per second by keyspace", "orders"], ["Latency on the slowest node", "p99"]]) {
     await sees(legend(page, title), aboveZero(series));
   }
+  // The load and the page may have a connection each.
+  await sees(legend(page, "Connections"), /^open: [567]$/);
   await sees(legend(page, "Hit rate"), /^hits: [45]\d(\.\d)? %/);
   await page.getByRole("row", {name: /^database 2 2 unsharded/}).waitFor();
   await inspect(page, "overview");
@@ -60,7 +61,7 @@ export async function checkMonitoring(page, cluster) {
     {name: "orders", database: 16, replicas: 1, shards: 1, maxmemory: 2 ** 18, max_ops: 5000});
   await cluster.redis(2, ["CONFIG", "SET", "maxmemory-policy", "allkeys-lru", "maxmemory", "1mb"]);
   const load = {isStopped: false};
-  await cluster.connect(2);
+  for (let i = 0; i < 5; i++) await cluster.connect(2);
   await Promise.all([runLoad(cluster, load), checkCharts(page)
     .then(() => checkFullKeyspace(page, cluster)).finally(() => load.isStopped = true)]);
   await checkFailingSchedule(page);

@@ -23,7 +23,6 @@ try {
     await cluster.redis(0, ...Array.from({length: 10}, () => ["GET", "motd"]));
   }
   const page = await openConsole(browser, cluster.url);
-  await page.setViewportSize({width: 1280, height: 830});
   await logIn(page, "screenshot");
   await page.getByText("The cluster is healthy").waitFor();
   await page.getByRole("img", {name: "Connections"}).waitFor();
