@@ -3,6 +3,7 @@
 import collections
 import contextlib
 import json
+import os
 import pathlib
 import re
 import sys
@@ -16,6 +17,7 @@ from standbys import addresses, follow
 PAGE = pathlib.Path(__file__).resolve().parents[2] / "docs/features.md"
 HOUR_MS = 3_600_000
 FAR_NODE = "n4"
+BALLAST_BYTES = 400_000
 Keyspace = collections.namedtuple("Keyspace", "node name database")
 
 
@@ -113,6 +115,29 @@ def check_size_limit(keyspace):
     alter(keyspace, maxmemory=0)
 
 
+def check_rate_limit(keyspace):
+    def is_throttled():
+        with keyspace.node.client() as client:
+            client.select(keyspace.database)
+            assert client.pipeline([("GET", "marker")] * 20) == [keyspace.name.encode()] * 20
+        return any(each["name"] == keyspace.name and each["throttled"] > 0
+                   for each in keyspace.node.admin("usage")["keyspaces"])
+    alter(keyspace, max_ops=50)
+    wait_until(is_throttled, f"{keyspace.name} is throttled")
+    alter(keyspace, max_ops=0)
+
+
+def check_disk_limit(keyspace):
+    alter(keyspace, max_size=BALLAST_BYTES // 10)
+    with keyspace.node.client() as client:
+        client.select(keyspace.database)
+        wait_until(lambda: re.match("OOM|DISKFULL", str(client.pipeline([("SET", "more", 1)])[0])),
+                   f"{keyspace.name} is full")
+    returns(0, "DEL absent")(keyspace)
+    alter(keyspace, max_size=0)
+    returns("OK", "SET more 1")(keyspace)
+
+
 def check_split_and_merge(keyspace):
     before = shards(keyspace)
     if not before:
@@ -201,7 +226,9 @@ def checks(cluster, stack):
     yield "Parallel scans", [check_parallel_scan]
     yield "Historical reads", [check_history]
     yield "Change stream", [check_change_stream]
-    yield "Size limit", [check_size_limit]
+    yield "maxmemory and eviction", [check_size_limit]
+    yield "Rate limits", [check_rate_limit]
+    yield "Limit on the size on disk", [check_disk_limit]
     yield "Splits and merges", [check_split_and_merge]
     yield "Log-only replicas", [check_log_only_replicas]
     yield "Read replicas", [check_read_replicas]
@@ -218,6 +245,9 @@ def create_kinds(cluster, kinds):
             layout = () if kind in ("Leaderless", "etcd") else ("--shards", 2)
             create_keyspace(cluster, keyspace.name, database, *flags.split(), *layout)
         replies(keyspace, ("SET", "marker", keyspace.name))
+        # Written early, because data counts towards the size on disk only after a flush.
+        replies(keyspace, *(("SET", f"ballast:{number}", os.urandom(BALLAST_BYTES // 100))
+                            for number in range(100)))
         keyspaces[kind] = keyspace
     return keyspaces
 
