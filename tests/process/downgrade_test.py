@@ -68,8 +68,10 @@ def check_deferred_writes(old, top):
             each.flags[-1] = "1h"
         cluster.start_all()
         assert ask(node, ARCHIVE, *(("INCR", key) for key in KEYS)) == [2] * len(KEYS)
-        leader = next(each for each in node.listed("shards") if each["keyspace"] == "archive")
-        node = cluster.node(leader["leader"])
+        # The listing lacks the leader until that has sent its first report.
+        node = cluster.node(wait_until(lambda: next(
+            each["leader"] for each in node.listed("shards") if each["keyspace"] == "archive"),
+            "the shard's leader is listed"))
         for each in cluster.nodes:
             each.kill()
 
