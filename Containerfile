@@ -6,7 +6,8 @@ RUN scripts/package
 
 FROM debian:13-slim
 COPY --from=build /src/build/release/packages/ /tmp/packages/
-RUN apt-get update && apt-get install -y --no-install-recommends /tmp/packages/*.deb \
+# The Helm chart's probes use curl when clients need certificates.
+RUN apt-get update && apt-get install -y --no-install-recommends /tmp/packages/*.deb curl \
   && rm -rf /tmp/packages /var/lib/apt/lists/* \
   && mkdir /data && chown ostraka:ostraka /data
 USER ostraka

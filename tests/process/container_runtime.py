@@ -15,6 +15,8 @@ from harness import binary
 from namespaces import Network, run
 
 USER = 10001
+# By IP version: the start of every address, and the arguments of `ip address add` that follow it.
+SUBNETS = {4: ("10.77.0.", "/24"), 6: ("fd77::", "/64 nodad")}
 
 
 class Runtime:
@@ -23,18 +25,24 @@ class Runtime:
         self.network = Network(slots)
         self.hosts = self.folder / "hosts"
         self.hosts.touch(0o644)
-        self.addresses = (f"10.77.0.{last}" for last in itertools.count(20))
+        self.numbers = itertools.cycle(range(20, 250))
+        self.ip_version = 4  # containers have no address of the other version
         self.containers = {}
+        run("ip", "address", "add", "fd77::254/64", "nodad", "dev", "br0")
+
+    def outside(self):
+        """The address at which containers reach the test. They know it as `outside`."""
+        return f"{SUBNETS[self.ip_version][0]}254"
 
     def container(self, name, dns_name):
-        if name not in self.containers:
-            self.containers[name] = Container(self, name, dns_name, len(self.containers))
-        return self.containers[name]
+        if dns_name not in self.containers:
+            self.containers[dns_name] = Container(self, name, dns_name, len(self.containers))
+        return self.containers[dns_name]
 
     def publish(self):
         """Only running containers have a name. The file is shared, so it is rewritten in place."""
-        self.hosts.write_text("".join(f"{each.host} {each.dns_name}\n"
-                                      for each in self.containers.values() if each.process))
+        self.hosts.write_text(f"{self.outside()} outside\n" + "".join(
+            f"{each.host} {each.dns_name}\n" for each in self.containers.values() if each.process))
 
     def clear(self, show_logs=False):
         for each in self.containers.values():
@@ -48,8 +56,9 @@ class Container:
     def __init__(self, runtime, name, dns_name, slot):
         self.runtime, self.name, self.dns_name = runtime, name, dns_name
         self.prefix = runtime.network.prefixes[slot]
-        self.root, self.volume = runtime.folder / name, runtime.folder / f"{name}.volume"
-        self.log = runtime.folder / f"{name}.log"
+        self.root, self.volume = runtime.folder / dns_name, runtime.folder / f"{dns_name}.volume"
+        self.mounts = {"/data": self.volume}
+        self.log = runtime.folder / f"{dns_name}.log"
         self.log.touch()
         self.process, self.host, self.environment = None, None, {}
         for folder in ("usr", "proc", "dev", "data", "etc", "opt"):
@@ -68,6 +77,18 @@ class Container:
         os.chown(self.volume, 0, USER)
         self.volume.chmod(0o2775)
 
+    def add_volume(self, path, is_kept):
+        """A further writable volume. Unless it `is_kept`, it is emptied. Returns its folder."""
+        folder = self.root.with_name(self.root.name + path.replace("/", "."))
+        if not is_kept:
+            shutil.rmtree(folder, ignore_errors=True)
+        folder.mkdir(exist_ok=True)
+        os.chown(folder, 0, USER)
+        folder.chmod(0o2775)
+        (self.root / path.lstrip("/")).mkdir(parents=True, exist_ok=True)
+        self.mounts[path] = folder
+        return folder
+
     def add_file(self, path, content, mode):
         file = self.root / path.lstrip("/")
         file.parent.mkdir(parents=True, exist_ok=True)
@@ -84,7 +105,8 @@ class Container:
                  ["mount", "--bind", self.runtime.hosts, root / "etc/hosts"],
                  ["mount", "--bind", "/dev/null", root / "dev/null"],
                  ["mount", "--bind", "/dev/urandom", root / "dev/urandom"],
-                 ["mount", "--bind", self.volume, root / "data"],
+                 *(["mount", "--bind", folder, root / path.lstrip("/")]
+                   for path, folder in self.mounts.items()),
                  ["exec", "chroot", f"--userspec={USER}:{USER}", root, "env", "-i",
                   "PATH=/opt:/usr/bin", *(f"{k}={v}" for k, v in self.environment.items()), *words]]
         script = " && ".join(shlex.join(map(str, step)) for step in steps)
@@ -92,18 +114,29 @@ class Container:
 
     def start(self, words):
         """Every start gets a new IP address."""
-        self.host = next(self.runtime.addresses)
+        subnet, rest = SUBNETS[self.runtime.ip_version]
+        self.host = f"{subnet}{next(self.runtime.numbers)}"
         run(*self.prefix, "ip", "address", "flush", "dev", "eth0")
-        run(*self.prefix, "ip", "address", "add", f"{self.host}/24", "dev", "eth0")
+        run(*self.prefix, "ip", "address", "add", *f"{self.host}{rest}".split(), "dev", "eth0")
         with open(self.log, "ab") as log:
             self.process = subprocess.Popen(self.command(words), stdin=subprocess.DEVNULL,
                                             stdout=log, stderr=log)
         self.runtime.publish()
 
-    def execute(self, *words):
-        """Like `docker exec`. Returns the output, or None if the command fails."""
+    def attempt(self, *words):
+        """Like `docker exec`. Returns the completed process."""
         self.check_running()
-        done = subprocess.run(self.command(words), capture_output=True, text=True, check=False)
+        return subprocess.run(self.command(words), stdin=subprocess.DEVNULL, capture_output=True,
+                              text=True, check=False)
+
+    def must(self, *words):
+        done = self.attempt(*words)
+        assert done.returncode == 0, f"{words} in {self.name}: {done.stdout}{done.stderr}"
+        return done.stdout
+
+    def execute(self, *words):
+        """Returns the output, or None if the command fails."""
+        done = self.attempt(*words)
         return done.stdout if done.returncode == 0 else None
 
     def check_running(self):

@@ -3,45 +3,29 @@ into a real kube-apiserver, whose StatefulSet controller creates the Pods. The t
 place of the scheduler and the container engine, and runs the exact commands in namespaces.
 
 The programs must be in PATH. conda-forge has them in docker-compose, kubernetes-helm and
-kubernetes-server. Arguments choose among the parts: compose, helm, helm-tls."""
+kubernetes-server. Arguments choose among the parts, which PARTS lists."""
 
-import base64
-import contextlib
-import http.client
 import json
 import os
-import pathlib
 import re
-import ssl
+import shutil
 import subprocess
 import sys
 import tempfile
-import time
 import types
 
-from container_runtime import USER, Runtime
+from chart_production import check_production, check_production_on_ipv6, enter_maintenance
+from chart_release import (PASSWORD, PEER_SECRET, ROOT, ZONE, Release, labels_of, members_of,
+                           read_greeting, wait, write_greeting)
+from chart_values import WITNESS, check_alert_rules, check_flags, check_tls_ports, check_values
+from container_runtime import Runtime
 from etcd_servers import RealEtcd
-from harness import Redis, wait_until
-from kubernetes_test import SECONDS, ControlPlane
+from harness import Redis, skip
+from kubernetes_test import ControlPlane
 from namespaces import enter, run
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
-CHART = str(ROOT / "packaging/helm/ostraka")
-PASSWORD, PEER_SECRET = "a $(password) with 'quotes'", "the-secret-of-all-nodes"
-PROGRAMS = ("docker-compose", "helm", "kube-apiserver", "kube-controller-manager", "etcd")
-ZONE = "topology.kubernetes.io/zone"
-
-
-def wait(condition, what):
-    found = wait_until(lambda: condition() or time.sleep(1), what, SECONDS)
-    print(what, flush=True)
-    return found
-
-
-def members_of(container, *login):
-    """Name -> (identifier, role)."""
-    listed = json.loads(container.execute("ostraka", "member", "list", "--json", *login) or "{}")
-    return {each["name"]: (each["id"], each["role"]) for each in listed.get("members", [])}
+PROGRAMS = ("docker-compose", "helm", "kube-apiserver", "kube-controller-manager", "etcd", "curl")
+RELEASED = "6a61a0fe"  # see tests/released/README.md
 
 
 def check_compose(runtime):
@@ -85,203 +69,201 @@ def check_compose(runtime):
     assert wait(lambda: members_of(nodes[0], *login), "the members are listed")["ostraka-0"][0] == 4
 
 
-class Release:
-    """One installation of the chart, in a namespace that enforces the restricted Pod standard."""
-
-    def __init__(self, kubernetes, runtime, name, has_tls):
-        self.kubernetes, self.runtime, self.name, self.has_tls = kubernetes, runtime, name, has_tls
-        self.path = f"/api/v1/namespaces/{name}"
-        self.pods = {}
-        self.call("POST", "/api/v1/namespaces", {"metadata": {
-            "name": name, "labels": {"pod-security.kubernetes.io/enforce": "restricted"}}})
-        self.values = ["--set=image.repository=never-pulled", "--set=auth.secretName=auth"]
-        self.add_secret("auth", {"password": PASSWORD.encode(),
-                                 "peer-secret": PEER_SECRET.encode()})
-        if has_tls:
-            files = {"ca.crt": kubernetes.authority.cert.read_bytes()}
-            for pod in (f"{name}-{i}" for i in range(4)):
-                made = kubernetes.authority.issue(
-                    pod, f"DNS:{pod}", f"DNS:{pod}.{name}-peers.{name}.svc.cluster.local")
-                files |= {f"{pod}.crt": made.cert.read_bytes(), f"{pod}.key": made.key.read_bytes()}
-            self.add_secret("tls", files)
-            self.values.append("--set=tls.secretName=tls")
-
-    def call(self, method, path, body=None):
-        status, text = self.kubernetes.request(method, path, body)
-        assert status in (200, 201), f"{method} {path}: {status} {text}"
-        return json.loads(text)
-
-    def add_secret(self, name, files):
-        self.call("POST", f"{self.path}/secrets", {"metadata": {"name": name}, "data": {
-            key: base64.b64encode(value).decode() for key, value in files.items()}})
-
-    def secret(self, name):
-        data = self.call("GET", f"{self.path}/secrets/{name}")["data"]
-        return {key: base64.b64decode(value) for key, value in data.items()}
-
-    def install(self, replicas):
-        run("helm", "upgrade", "--install", self.name, CHART, "--namespace", self.name,
-            f"--kubeconfig={self.kubernetes.folder}/kubeconfig", *self.values,
-            f"--set=replicas={replicas}")
-        wait(lambda: len(self.call("GET", f"{self.path}/pods")["items"]) == replicas,
-             f"the StatefulSet has {replicas} Pods")
-        for i in range(len(self.pods), replicas):
-            path = f"{self.path}/pods/{self.name}-{i}"
-            self.call("POST", f"{path}/binding", {"metadata": {"name": f"{self.name}-{i}"},
-                                                  "target": {"kind": "Node", "name": f"m{i}"}})
-            self.pods[i] = self.call("GET", path)
-
-    def value_of(self, pod, source):
-        if reference := source.get("configMapKeyRef"):
-            data = self.call("GET", f"{self.path}/configmaps/{reference['name']}")["data"]
-            return data[reference["key"]]
-        if reference := source.get("secretKeyRef"):
-            return self.secret(reference["name"])[reference["key"]].decode()
-        return {"metadata.name": pod["metadata"]["name"], "spec.nodeName": pod["spec"]["nodeName"],
-                f"metadata.labels['{ZONE}']": pod["metadata"]["labels"].get(ZONE, "")
-                }[source["fieldRef"]["fieldPath"]]
-
-    def start(self, i):
-        """Does what the kubelet does with a Pod."""
-        pod, spec = self.pods[i], self.pods[i]["spec"]
-        service = self.call("GET", f"{self.path}/services/{spec['subdomain']}")["spec"]
-        assert service["publishNotReadyAddresses"] and service["clusterIP"] == "None"
-        assert service["selector"].items() <= pod["metadata"]["labels"].items()
-        assert spec["securityContext"]["runAsUser"] == spec["securityContext"]["fsGroup"] == USER
-        domain = f"{spec['subdomain']}.{self.name}.svc.cluster.local"
-        container = self.runtime.container(spec["hostname"], f"{spec['hostname']}.{domain}")
-        (wanted,) = spec["containers"]
-        volumes = {volume["name"]: volume for volume in spec["volumes"]}
-        for mount in wanted["volumeMounts"]:
-            if secret := volumes[mount["name"]].get("secret"):
-                for key, value in self.secret(secret["secretName"]).items():
-                    container.add_file(f"{mount['mountPath']}/{key}", value, secret["defaultMode"])
-            else:
-                assert mount["mountPath"] == "/data"
-        variables = {each["name"]: self.value_of(pod, each["valueFrom"]) for each in wanted["env"]}
-        container.environment = variables
-        container.start([re.sub(r"\$\((\w+)\)", lambda found: variables[found[1]], word)
-                         for word in (*wanted["command"], *wanted["args"])])
-        return container
-
-    def passes(self, i, probe):
-        container = self.runtime.containers[f"{self.name}-{i}"]
-        container.check_running()
-        (wanted,) = self.pods[i]["spec"]["containers"]
-        request = wanted[probe]["httpGet"]
-        port = next(p["containerPort"] for p in wanted["ports"] if p["name"] == request["port"])
-        if request["scheme"] == "HTTPS":
-            tls = ssl.create_default_context(cafile=self.kubernetes.authority.cert)
-            tls.check_hostname = False  # probes go to the IP address
-            connection = http.client.HTTPSConnection(container.host, port, timeout=10, context=tls)
-        else:
-            connection = http.client.HTTPConnection(container.host, port, timeout=10)
-        with contextlib.suppress(OSError), contextlib.closing(connection):
-            connection.request("GET", request["path"])
-            return connection.getresponse().status == 200
-        return False
-
-    def await_ready(self, *indexes):
-        for i in indexes:
-            wait(lambda: all(self.passes(i, f"{probe}Probe")
-                             for probe in ("startup", "liveness", "readiness")),
-                 f"{self.name}-{i} passes its probes")
+def add_certificates(release, *pods):
+    """One for each Pod."""
+    authority = release.kubernetes.authority
+    files = {"ca.crt": authority.cert.read_bytes()}
+    for i in pods:
+        made = authority.issue(f"db-{i}", f"DNS:db-{i}", f"DNS:{release.host(i)}")
+        files |= {f"db-{i}.crt": made.cert.read_bytes(), f"db-{i}.key": made.key.read_bytes()}
+    release.add_secret("tls", files)
+    release.values.append("--set=tls.secretName=tls")
 
 
 def check_release(release):
-    name = release.name
-    release.install(3)
-    budget = f"/apis/policy/v1/namespaces/{name}/poddisruptionbudgets/{name}"
+    release.install()
+    budget = f"/apis/policy/v1/namespaces/{release.namespace}/poddisruptionbudgets/db"
     wait(lambda: release.call("GET", budget)["status"]["desiredHealthy"] == 2,
          "the disruption budget keeps two Pods")
-    pods = [release.start(i) for i in range(3)]
-    release.await_ready(0, 1, 2)
-    wait(lambda: pods[0].execute("ostraka", "put", "greeting", "hello") is not None,
-         "a key is written")
+    pods = release.run_all(0, 1, 2)
+    write_greeting(pods[0])
 
-    release.install(4)
-    sets = release.call("GET", f"/apis/apps/v1/namespaces/{name}/statefulsets/{name}")
-    assert sets["status"]["currentRevision"] == sets["status"]["updateRevision"], "no Pod restarts"
-    pods.append(release.start(3))
-    release.await_ready(3)
-
-    def labels():
-        listed = json.loads(pods[0].execute("ostraka", "node", "list", "--json") or "{}")
-        return [node["labels"] for node in listed.get("nodes", [])]
-    wait(lambda: labels() == [*({"host": f"m{i}", "zone": f"z{i}"} for i in range(3)),
-                              {"host": "m3"}], "the nodes have the labels of their machines")
+    before = release.revisions()
+    release.install("--set=replicas=4")
+    assert release.revisions() == before, "no Pod restarts"
+    pods += release.run_all(3)
+    wait(lambda: list(labels_of(pods[0]).values()) == [
+        *({"host": f"m{i}", "zone": f"z{i}"} for i in range(3)), {"host": "m3"}],
+        "the nodes have the labels of their machines")
 
     pods[1].stop()
     pods[2].stop()
     wait(lambda: not release.passes(0, "readinessProbe"), "a Pod without a quorum is not ready")
     assert release.passes(0, "livenessProbe")
-    release.start(1)
-    release.start(2)
-    release.await_ready(0, 1, 2, 3)
+    release.run_all(1, 2)
+    release.await_ready(0, 3)
 
     pods[0].kill()
     pods[0].new_volume()
-    release.start(0)
-    release.await_ready(0)
-    assert wait(lambda: members_of(pods[0]), "the members are listed")[f"{name}-0"][0] == 5
-    wait(lambda: "hello" in (pods[0].execute("ostraka", "get", "greeting") or ""),
-         "the key is read")
+    release.run_all(0)
+    assert wait(lambda: members_of(pods[0]), "the members are listed")["db-0"][0] == 5
+    read_greeting(pods[0])
 
 
-def check_values():
-    valid = ["--set=image.repository=i", "--set=auth.secretName=a"]
-    run("helm", "lint", "--strict", CHART, *valid)
-    for values, complaint in ((valid[:1], "auth.secretName"), (valid[1:], "image.repository"),
-                              ([*valid, "--set=replicas=0"], "replicas"),
-                              ([*valid, "--set=tls.secretname=typo"], "secretname")):
-        done = subprocess.run(["helm", "template", CHART, *values], capture_output=True, text=True,
-                              check=False)
-        assert done.returncode != 0 and complaint in done.stderr, (values, done.stderr)
-    for value, automatic in (("replicas=3", ["cache", "block-cache"]), ("resources=null", []),
-                             ("extraArgs={--cache-mb=9}", ["block-cache"])):
-        text = run("helm", "template", CHART, *valid, f"--set={value}")
-        assert re.findall(r"- --([\w-]+)-mb=auto", text) == automatic, value
+def check_tls_release(release):
+    add_certificates(release, 0, 1, 2, 3)
+    check_release(release)
 
 
-def check_tls_ports():
-    """Follows each port of the clients' Service to the flag that opens it."""
-    text = run("helm", "template", CHART, "--set=image.repository=i", "--set=auth.secretName=a",
-               "--set=tls.secretName=t")
-    targets = dict(re.findall(r"port: (\d+), targetPort: (\w+)", text))
-    opened = dict(re.findall(r"name: (\w+), containerPort: (\d+)", text))
-    for port, flag in (("6379", "--redis-tls"), ("8379", "--http-tls")):
-        assert f"- {flag}=0.0.0.0:{opened[targets[port]]}\n" in text, port
-    assert "- --peer-tls=on\n" in text and not re.search(r"- --(redis|http)=", text)
+def check_ipv6(release):
+    """Without TLS, and with the values that extend a Pod."""
+    release.runtime.ip_version = 6
+    release.add_secret("settings", {"more.toml": b'sentinel-name = "from-the-volume"\n'})
+    release.install("--set-json=" + ",".join(f"{key}={json.dumps(value)}" for key, value in {
+        "flags": {"redis": "[::]:7000", "peer": "*:7001", "config": "/etc/more/more.toml"},
+        "extraArgs": ["--label", "host=$(NODE_NAME),rack=$(RACK)"],
+        "extraEnv": [{"name": "RACK", "value": "r1"}],
+        "extraVolumes": [{"name": "more", "secret": {"secretName": "settings"}}],
+        "extraVolumeMounts": [{"name": "more", "mountPath": "/etc/more"}],
+        "audit": {"enabled": True}, "ipFamilyPolicy": "PreferDualStack"}.items()))
+    pods = release.run_all(0, 1, 2)
+    assert release.port_behind("db", 6379) == 7000
+    with Redis(7000, host=pods[0].host, password=PASSWORD) as client:
+        client.insist("SET", "greeting", "hello")
+        assert b"from-the-volume" in client.call("SENTINEL", "MASTERS")[0]
+    wait(lambda: labels_of(pods[0]).get("db-1") == {"host": "m1", "rack": "r1"}, "labels are set")
+    wait(lambda: '"login"' in (pods[0].mounts["/audit"] / "audit.log").read_text(),
+         "the login is audited")
+
+
+def check_witness(release):
+    """With three other Pods, only the order of the seeds makes the witness a voter."""
+    release.install(f"--set={WITNESS}")
+    pods = release.run_all(0, 1, 2, "witness-0")
+    assert wait(lambda: members_of(pods[0]), "the members are listed")["db-witness-0"][1] == "voter"
+    wait(lambda: labels_of(pods[0]).get("db-witness-0") == {
+        "host": "mwitness-0", "zone": "w", "witness": "true"}, "the witness has its labels")
+    assert release.selected_by("db") == {0, 1, 2}
+    assert release.pods["witness-0"]["spec"]["nodeSelector"] == {ZONE: "w"}
+    assert release.pods[0]["spec"]["affinity"]["nodeAffinity"][
+        "requiredDuringSchedulingIgnoredDuringExecution"]["nodeSelectorTerms"] == [
+        {"matchExpressions": [{"key": ZONE, "operator": "NotIn", "values": ["w"]}]}]
+    strategy = release.call("GET", f"{release.sets}/db-witness")["spec"]["updateStrategy"]
+    assert strategy["type"] == "OnDelete"
+    budget = f"/apis/policy/v1/namespaces/{release.namespace}/poddisruptionbudgets/db"
+    wait(lambda: release.call("GET", budget)["status"]["desiredHealthy"] == 3,
+         "the disruption budget counts the witness")
+    pods[1].kill()
+    write_greeting(pods[0])
+
+
+def check_clone(release):
+    """Copies of the volumes become another cluster beside the original."""
+    release.install()
+    originals = release.run_all(0, 1, 2)
+    write_greeting(originals[0])
+    clone = Release(release.kubernetes, release.runtime, "copy")
+    for original in originals:
+        original.stop()
+    for i, original in enumerate(originals):
+        shutil.rmtree(clone.container(i).volume)
+        run("cp", "-a", str(original.volume), str(clone.container(i).volume))
+    release.install("--set=maintenance={db-2}")
+    release.run_all(0, 1)
+    enter_maintenance(release, 2)
+
+    clone.install("--set=maintenance={all}")
+    enter_maintenance(clone, 0, 1, 2)
+    for i in range(3):
+        clone.container(i).must("ostraka", "fork", "--data-dir=/data", "--cluster-name=rehearsal")
+    clone.install("--reuse-values", "--set-json=maintenance=[]")
+    copies = clone.run_all(0, 1, 2)
+    read_greeting(copies[0])
+    wait(lambda: copies[0].execute("ostraka", "del", "greeting"), "the clone deletes the key")
+    read_greeting(originals[0])
+
+
+def check_upgrade(release):
+    """From the released chart, whose values lack everything that is newer."""
+    old = release.runtime.folder / "released.tar"
+    if not shutil.which("git") or subprocess.run(
+            ["git", "-C", ROOT, "archive", f"--output={old}", f"{RELEASED}:packaging/helm"],
+            check=False).returncode != 0:
+        skip(f"needs git and the commit {RELEASED}")
+    run("tar", "-xf", str(old), "-C", str(old.parent))
+    add_certificates(release, 0, 1, 2)
+    release.install("--set=storage.className=fast,extraArgs={--log-format,json}",
+                    chart=str(old.parent / "ostraka"))
+    pods = release.run_all(0, 1, 2)
+    write_greeting(pods[0])
+    members = wait(lambda: members_of(pods[0]), "the members are listed")
+
+    def claims():
+        listed = release.call("GET", f"{release.path}/persistentvolumeclaims")["items"]
+        return {each["metadata"]["name"]: each["metadata"]["uid"] for each in listed}
+
+    def roll(*order):
+        for i in order:
+            release.run_all(i)
+        read_greeting(pods[0])
+        assert wait(lambda: members_of(pods[0]), "the members are listed") == members
+        assert before.items() <= claims().items()
+
+    before = claims()
+    release.install("--reuse-values")
+    release.install("--reuse-values", "--set=audit.enabled=true")
+    roll(2, 1, 0)
+
+    with_claim = ("--reuse-values", "--set=audit.storage.size=1Gi")
+    assert "adds or removes a volume claim" in release.helm(*with_claim).stderr
+    release.kubernetes.request("DELETE", f"{release.sets}/db?propagationPolicy=Orphan")
+    wait(lambda: not release.call("GET", release.sets)["items"], "the StatefulSet is deleted")
+    release.install(*with_claim)
+    roll(0, 1, 2)  # the controller gets no further than the first Pod that lacks the claim
+    assert {f"audit-db-{i}" for i in range(3)} <= claims().keys()
+
+
+# The last three may end the test as skipped.
+RELEASES = {"helm": check_release, "helm-tls": check_tls_release, "ipv6": check_ipv6,
+            "witness": check_witness, "clone": check_clone, "production": check_production,
+            "production-ipv6": check_production_on_ipv6, "upgrade": check_upgrade}
+PARTS = ("compose", "values", *RELEASES)
 
 
 def check_chart(runtime, parts):
-    check_values()
-    check_tls_ports()
     with RealEtcd() as etcd, ControlPlane(types.SimpleNamespace(
             folder=runtime.folder, nodes=[types.SimpleNamespace(etcd=etcd.port)])) as kubernetes:
-        kubernetes.start("statefulset,disruption",
+        kubernetes.start("statefulset,disruption,garbagecollector",
                          "--feature-gates=PodTopologyLabelsAdmission=true")
-        for i in range(4):
-            machine = {"metadata": {"name": f"m{i}", "labels": {ZONE: f"z{i}"} if i < 3 else {}}}
+        for i in (0, 1, 2, 3, "witness-0"):
+            labels = {ZONE: f"z{i}"} if i in range(3) else {}
+            machine = {"metadata": {"name": f"m{i}", "labels": labels}}
             assert kubernetes.request("POST", "/api/v1/nodes", machine)[0] == 201
         for part in parts:
-            check_release(Release(kubernetes, runtime, part, has_tls=part == "helm-tls"))
+            print(f"== {part}", flush=True)
+            runtime.ip_version = 4
+            RELEASES[part](Release(kubernetes, runtime, part))
             runtime.clear()
 
 
 def main():
     enter(network=True, tools=("ip", "nft", "chroot", *PROGRAMS))
-    parts = sys.argv[1:] or ["compose", "helm", "helm-tls"]
+    parts = sys.argv[1:] or PARTS
+    assert set(parts) <= set(PARTS), f"the parts are {PARTS}"
     with tempfile.TemporaryDirectory(prefix="ostraka-test-") as folder:
         os.environ["HOME"] = folder  # for the caches of helm
-        runtime = Runtime(folder, 4)
+        runtime = Runtime(folder, 6)
         try:
             if "compose" in parts:
-                parts.remove("compose")
                 check_compose(runtime)
                 runtime.clear()
-            if parts:
-                check_chart(runtime, parts)
+            if "values" in parts:
+                check_values()
+                check_flags()
+                check_tls_ports()
+                check_alert_rules()
+            if releases := [part for part in parts if part in RELEASES]:
+                check_chart(runtime, releases)
         finally:
             runtime.clear(show_logs=True)
     print("passed")

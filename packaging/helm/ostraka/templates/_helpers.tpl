@@ -1,14 +1,33 @@
+{{/*
+`helm upgrade --reuse-values` takes the defaults from the installed chart, so every value that an
+earlier chart lacked may be missing. Hence `(.Values.a).b`, and the defaults in the templates.
+*/}}
+
 {{/* The name of the StatefulSet. A label of each pod holds it with a suffix of 11 characters. */}}
 {{- define "ostraka.name" -}}
-{{- if or (gt (len .Release.Name) 52) (contains "." .Release.Name) -}}
-{{- fail "the release name must have at most 52 characters and no dot" -}}
+{{- $longest := ternary 44 52 (not (empty (.Values.witness).enabled)) -}}
+{{- if or (gt (len .Release.Name) $longest) (contains "." .Release.Name) -}}
+{{- fail (printf "the release name must have at most %d characters and no dot" $longest) -}}
 {{- end -}}
 {{- .Release.Name -}}
 {{- end -}}
 
+{{/* A StatefulSet's selector cannot change, so the witness needs another name to stay out of it. */}}
 {{- define "ostraka.selector" -}}
-app.kubernetes.io/name: ostraka
+app.kubernetes.io/name: ostraka{{ if .isWitness }}-witness{{ end }}
 app.kubernetes.io/instance: {{ .Release.Name | quote }}
+{{- end -}}
+
+{{/* A label selector for the pods of both StatefulSets. */}}
+{{- define "ostraka.allPods" -}}
+{{- if (.Values.witness).enabled -}}
+matchLabels:
+  app.kubernetes.io/instance: {{ .Release.Name | quote }}
+matchExpressions:
+  - {key: app.kubernetes.io/name, operator: In, values: [ostraka, ostraka-witness]}
+{{- else -}}
+matchLabels: {{- include "ostraka.selector" . | nindent 2 }}
+{{- end -}}
 {{- end -}}
 
 {{- define "ostraka.labels" -}}
@@ -17,8 +36,29 @@ app.kubernetes.io/version: {{ .Chart.AppVersion | quote }}
 app.kubernetes.io/managed-by: {{ .Release.Service }}
 {{- end -}}
 
-{{/* The fields of an HTTP probe, without its path. */}}
+{{/* The headless Service of a StatefulSet, and the DNS domain of its pods. */}}
+{{- define "ostraka.peers" -}}
+{{ .Release.Name }}-{{ if .isWitness }}witness{{ else }}peers{{ end }}
+{{- end -}}
+
+{{- define "ostraka.domain" -}}
+{{ include "ostraka.peers" . }}.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}
+{{- end -}}
+
+{{- define "ostraka.serviceAccount" -}}
+{{- with .Values.serviceAccount }}{{ .name | default (ternary $.Release.Name "" (not (empty .create))) }}{{ end -}}
+{{- end -}}
+
+{{/* The action of a probe. Takes `path`, and `server` from "ostraka.server". */}}
 {{- define "ostraka.probe" -}}
-port: http
-scheme: {{ if .Values.tls.secretName }}HTTPS{{ else }}HTTP{{ end }}
+{{- if .server.needsClientCertificates -}}
+# The kubelet has no client certificate, so the probe uses the plaintext port on loopback.
+exec:
+  command: [curl, --fail, --silent, --show-error, --noproxy, "*", "http://127.0.0.1:{{ .server.ports.loopback }}{{ .path }}"]
+{{- else -}}
+httpGet:
+  path: {{ .path }}
+  port: http
+  scheme: {{ .server.scheme | upper }}
+{{- end -}}
 {{- end -}}

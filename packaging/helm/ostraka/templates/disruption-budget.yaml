@@ -6,5 +6,4 @@ metadata:
   labels: {{- include "ostraka.labels" . | nindent 4 }}
 spec:
   maxUnavailable: 1
-  selector:
-    matchLabels: {{- include "ostraka.selector" . | nindent 6 }}
+  selector: {{- include "ostraka.allPods" . | nindent 4 }}

@@ -2,14 +2,28 @@
 {{- $auth := required "set auth.secretName to a Secret with the keys password and peer-secret" .Values.auth.secretName }}
 {{- $image := required "set image.repository to an image built from the Containerfile" .Values.image.repository }}
 {{- $tls := .Values.tls.secretName }}
+{{- $encryption := (.Values.encryption).secretName }}
+{{- $hasWitness := not (empty (.Values.witness).enabled) }}
+{{- range $isWitness := ternary (list false true) (list false) $hasWitness }}
+{{- with dict "Values" $.Values "Release" $.Release "Chart" $.Chart "isWitness" $isWitness }}
+{{- /* The witness has its own resources, storage, nodeSelector and tolerations. */}}
+{{- $own := ternary .Values.witness .Values $isWitness }}
+{{- $server := include "ostraka.server" . | fromJson }}
+---
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
-  name: {{ $name }}
+  name: {{ $name }}{{ if $isWitness }}-witness{{ end }}
   labels: {{- include "ostraka.labels" . | nindent 4 }}
 spec:
-  serviceName: {{ $name }}-peers
+  serviceName: {{ include "ostraka.peers" . }}
+  {{- if $isWitness }}
+  replicas: 1
+  # Otherwise an upgrade would stop the witness and another voter at the same time.
+  updateStrategy: {type: OnDelete}
+  {{- else }}
   replicas: {{ .Values.replicas }}
+  {{- end }}
   # No pod is ready without a majority, so pods cannot wait for each other to start.
   podManagementPolicy: Parallel
   # In a rolling update, a pod catches up before the next one stops. Older Kubernetes releases
@@ -24,6 +38,9 @@ spec:
       annotations: {{- toYaml . | nindent 8 }}
       {{- end }}
     spec:
+      {{- with include "ostraka.serviceAccount" . }}
+      serviceAccountName: {{ . | quote }}
+      {{- end }}
       automountServiceAccountToken: false
       # A Service named `ostraka` would add OSTRAKA_* variables.
       enableServiceLinks: false
@@ -40,10 +57,10 @@ spec:
         - name: {{ . | quote }}
         {{- end }}
       {{- end }}
-      {{- with .Values.nodeSelector }}
+      {{- with merge (ternary (dict "topology.kubernetes.io/zone" $own.zone) dict $isWitness) ($own.nodeSelector | default dict) }}
       nodeSelector: {{- toYaml . | nindent 8 }}
       {{- end }}
-      {{- with .Values.tolerations }}
+      {{- with $own.tolerations }}
       tolerations: {{- toYaml . | nindent 8 }}
       {{- end }}
       {{- if .Values.requireDistinctNodes }}
@@ -51,8 +68,17 @@ spec:
         podAntiAffinity:
           requiredDuringSchedulingIgnoredDuringExecution:
             - topologyKey: kubernetes.io/hostname
-              labelSelector:
-                matchLabels: {{- include "ostraka.selector" . | nindent 18 }}
+              labelSelector: {{- include "ostraka.allPods" . | nindent 16 }}
+      {{- end }}
+      {{- if and $hasWitness (not $isWitness) }}
+      {{- if not .Values.requireDistinctNodes }}
+      affinity:
+      {{- end }}
+        nodeAffinity:
+          requiredDuringSchedulingIgnoredDuringExecution:
+            nodeSelectorTerms:
+              - matchExpressions:
+                  - {key: topology.kubernetes.io/zone, operator: NotIn, values: [{{ .Values.witness.zone | quote }}]}
       {{- end }}
       topologySpreadConstraints:
         - topologyKey: topology.kubernetes.io/zone
@@ -68,40 +94,31 @@ spec:
           command:
             - sh
             - -c
-            - exec ostraka server --label="host=$NODE_NAME${ZONE:+,zone=$ZONE}" "$@"
+            - |
+              case " $MAINTENANCE " in *" $POD_NAME "*)
+                trap 'kill $!; exit 0' TERM
+                sleep infinity &
+                echo "maintenance mode: $POD_NAME does not run the server"
+                wait
+                exit 1
+              esac
+              exec ostraka server {{ if not (hasKey $server.flags "label") }}--label="host=$NODE_NAME${ZONE:+,zone=$ZONE}" {{ end }}"$@"
             - ostraka
           args:
             - --name=$(POD_NAME)
             - --discover=$(SEEDS)
             - --data-dir=/data
-            - --peer=0.0.0.0:7379
-            - --requirepass-file=/etc/ostraka/auth/password
-            - --peer-secret=/etc/ostraka/auth/peer-secret
-            {{- if $tls }}
-            # The plaintext ports keep their loopback defaults, for `kubectl exec`.
-            - --redis-tls=0.0.0.0:6380
-            - --http-tls=0.0.0.0:8380
-            - --peer-tls=on
-            - --tls-ca-cert-file=/etc/ostraka/tls/ca.crt
-            - --tls-cert-file=/etc/ostraka/tls/$(POD_NAME).crt
-            - --tls-key-file=/etc/ostraka/tls/$(POD_NAME).key
-            # The kubelet's probes have no certificate. Clients log in with the password.
-            - --tls-auth-clients=no
-            {{- else }}
-            - --redis=0.0.0.0:6379
-            - --http=0.0.0.0:8379
-            {{- end }}
-            {{- /* Without a limit, `auto` would follow the memory of the whole machine. */}}
-            {{- if dig "limits" "memory" "" (.Values.resources | default dict) }}
-            {{- range list "--cache-mb" "--block-cache-mb" }}
-            {{- if not (contains . (join " " $.Values.extraArgs)) }}
-            - {{ . }}=auto
+            {{- range $flag, $value := $server.flags }}
+            {{- if $value }}
+            - {{ printf "--%s=%s" $flag $value | quote }}
             {{- end }}
             {{- end }}
-            {{- end }}
-            {{- range .Values.extraArgs }}
+            {{- range $server.extraArgs }}
             - {{ . | quote }}
             {{- end }}
+          {{- with .Values.extraEnvFrom }}
+          envFrom: {{- toYaml . | nindent 12 }}
+          {{- end }}
           env:
             - name: POD_NAME
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
@@ -111,62 +128,101 @@ spec:
               valueFrom: {fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}}
             - name: SEEDS
               valueFrom: {configMapKeyRef: {name: {{ $name }}-seeds, key: seeds}}
+            # Optional, because a rollback to an earlier chart removes the key.
+            - name: MAINTENANCE
+              valueFrom: {configMapKeyRef: {name: {{ $name }}-seeds, key: maintenance, optional: true}}
             # For the command-line tool under `kubectl exec`.
             - name: OSTRAKA_PASSWORD
               valueFrom: {secretKeyRef: {name: {{ $auth | quote }}, key: password}}
+            {{- if $tls }}
+            # For `ostraka debug bundle`, which reaches the other pods like its endpoint.
+            - name: TLS_FLAGS
+              value: >-
+                --endpoint=https://$(POD_NAME).{{ include "ostraka.domain" . }}:{{ $server.ports.http }}
+                --cacert={{ get $server.flags "tls-ca-cert-file" }}
+                --cert={{ get $server.flags "tls-cert-file" }}
+                --key={{ get $server.flags "tls-key-file" }}
+            {{- end }}
+            {{- with .Values.extraEnv }}
+            {{- toYaml . | nindent 12 }}
+            {{- end }}
           ports:
-            - {name: peer, containerPort: 7379}
-            - {name: redis, containerPort: {{ if $tls }}6380{{ else }}6379{{ end }}}
-            - {name: http, containerPort: {{ if $tls }}8380{{ else }}8379{{ end }}}
+            {{- range $port, $number := omit $server.ports "loopback" }}
+            - {name: {{ $port }}, containerPort: {{ $number }}}
+            {{- end }}
           # HTTP opens after discovery and log replay. A restart would speed up neither.
           startupProbe:
-            httpGet:
-              path: /health
-              {{- include "ostraka.probe" . | nindent 14 }}
+            {{- include "ostraka.probe" (dict "server" $server "path" "/health") | nindent 12 }}
             periodSeconds: 2
             timeoutSeconds: 2
             failureThreshold: 43200
           # Independent of the quorum: restarting the survivors would not bring it back.
           livenessProbe:
-            httpGet:
-              path: /health
-              {{- include "ostraka.probe" . | nindent 14 }}
+            {{- include "ostraka.probe" (dict "server" $server "path" "/health") | nindent 12 }}
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
           readinessProbe:
-            httpGet:
-              path: /ready
-              {{- include "ostraka.probe" . | nindent 14 }}
+            {{- include "ostraka.probe" (dict "server" $server "path" "/ready") | nindent 12 }}
             periodSeconds: 2
             timeoutSeconds: 2
             failureThreshold: 3
-          resources: {{- toYaml .Values.resources | nindent 12 }}
+          resources: {{- toYaml $own.resources | nindent 12 }}
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
             capabilities: {drop: [ALL]}
           volumeMounts:
             - {name: data, mountPath: /data}
+            - {name: tmp, mountPath: /tmp}
             - {name: auth, mountPath: /etc/ostraka/auth, readOnly: true}
             {{- if $tls }}
             - {name: tls, mountPath: /etc/ostraka/tls, readOnly: true}
             {{- end }}
+            {{- if $encryption }}
+            - {name: encryption, mountPath: /etc/ostraka/encryption, readOnly: true}
+            {{- end }}
+            {{- if (.Values.audit).enabled }}
+            # Not in /data: the server starts only in an empty directory or in its own.
+            - {name: audit, mountPath: /audit}
+            {{- end }}
+            {{- with .Values.extraVolumeMounts }}
+            {{- toYaml . | nindent 12 }}
+            {{- end }}
       volumes:
+        - {name: tmp, emptyDir: {}}
         - name: auth
           secret: {secretName: {{ $auth | quote }}, defaultMode: 288} # 0440
         {{- if $tls }}
         - name: tls
           secret: {secretName: {{ $tls | quote }}, defaultMode: 288}
         {{- end }}
+        {{- if $encryption }}
+        - name: encryption
+          secret: {secretName: {{ $encryption | quote }}, defaultMode: 288}
+        {{- end }}
+        {{- if and (.Values.audit).enabled (not (.Values.audit.storage).size) }}
+        - {name: audit, emptyDir: {}}
+        {{- end }}
+        {{- with .Values.extraVolumes }}
+        {{- toYaml . | nindent 8 }}
+        {{- end }}
   volumeClaimTemplates:
+    {{- $claims := list (dict "name" "data" "size" (($own.storage).size | default "10Gi") "class" ($own.storage).className) }}
+    {{- with ((.Values.audit).storage).size }}
+    {{- $claims = append $claims (dict "name" "audit" "size" . "class" ($.Values.audit.storage.className | default ($own.storage).className)) }}
+    {{- end }}
+    {{- range $claims }}
     - metadata:
-        name: data
+        name: {{ .name }}
       spec:
         accessModes: [ReadWriteOnce]
-        {{- with .Values.storage.className }}
+        {{- with .class }}
         storageClassName: {{ . | quote }}
         {{- end }}
         resources:
           requests:
-            storage: {{ .Values.storage.size | quote }}
+            storage: {{ .size | quote }}
+    {{- end }}
+{{- end }}
+{{- end }}
