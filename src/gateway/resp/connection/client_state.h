@@ -95,11 +95,11 @@ struct ClientState {
   std::string library_version;
   codec::RespProtocol protocol = codec::RespProtocol::resp2;
   SelectedDatabase database;
-  bool authenticated = false;
   std::shared_ptr<const auth::User>
       user;                               // null inside a script, which carries its own permissions
   std::uint64_t permissions_version = 0;  // Users::version() at the last check
-  bool is_revoked = false;                // that check failed, so the connection will be closed
+  bool authenticated = false;
+  bool is_revoked = false;  // that check failed, so the connection will be closed
   bool close_after_reply = false;
   bool no_evict = false;
   bool blocked = false;             // in a blocking command, or held by CLIENT PAUSE
@@ -117,9 +117,9 @@ struct ClientState {
   Subscriptions subscriptions;
   base::Instant connected_at;
   base::Instant last_active;
-  CommandId last_command = CommandId::client;
   std::uint64_t commands = 0;
   std::size_t output_pending = 0;  // refreshed before it is shown
+  CommandId last_command = CommandId::client;
   Replies replies = Replies::on;
   bool is_monitor = false;
   bool is_replica = false;  // PSYNC was accepted

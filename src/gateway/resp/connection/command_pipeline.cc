@@ -23,7 +23,6 @@ CommandPipeline::CommandPipeline(const ConnectionContext& context, SlotPool& poo
       socket_(context.socket),
       request_(context.request),
       host_(context.host),
-      admission_(*server_.options.admission),
       pipeline_(pool),
       // Redis Cluster clients spread a pipeline over nodes, so they cannot rely on its order.
       session_(server_.options.cluster == nullptr ? server_.router.open_ordered_session()
@@ -243,7 +242,7 @@ base::Duration CommandPipeline::count_calls(CommandId id, base::Instant started,
   const base::Instant now = server_.executor.now();
   const base::Duration took = std::max(now - started, base::Duration());
   window_.on_answer(server_.options.connection, took, pipeline_.size());
-  const base::Duration cpu_time = admission_.take_cpu_time(now, took);
+  const base::Duration cpu_time = server_.options.admission->take_cpu_time(now, took);
   statistics.own_time = statistics.own_time + cpu_time;
   KeyspaceAccount& account = slot == nullptr ? *charged_ : *slot->account;
   if (slot != nullptr && slot->flight.is_set()) {

@@ -54,12 +54,12 @@ class CommandPipeline {
   [[nodiscard]] KeyspaceAccount& selected_account() {
     if (selected_->database() != client_.database.number) [[unlikely]] {
       membership_.reset();
-      selected_ = &admission_.account(client_.database.number);
+      selected_ = &server_.options.admission->account(client_.database.number);
     }
     return *selected_;
   }
   // The current request counts towards no keyspace, unless charge_request() follows.
-  void begin_request() { charged_ = &admission_.no_keyspace(); }
+  void begin_request() { charged_ = &server_.options.admission->no_keyspace(); }
   // Charges the current request to the selected database. Returns false at its connection limit.
   [[nodiscard]] bool charge_request() {
     charged_ = &selected_account();
@@ -151,8 +151,7 @@ class CommandPipeline {
   const ClientSocket& socket_;
   const CurrentRequest& request_;
   ConnectionHost& host_;
-  Admission& admission_;
-  KeyspaceAccount* selected_ = &admission_.no_keyspace();
+  KeyspaceAccount* selected_ = &server_.options.admission->no_keyspace();
   KeyspaceAccount* charged_ = selected_;  // for the current request
   CountedIn membership_;                  // in `selected_`, from its first command there
   Pipeline pipeline_;

@@ -125,8 +125,8 @@ class Connection final : public port::StreamHandler,
   CurrentRequest request_;
   PreparedRequests prepared_;
   std::uint64_t consumed_ = 0;      // the stream position of the presented input
-  model::KeyspaceId scanned_for_;   // the keyspace of the latest scanner
   std::uint64_t grouped_by_ = 0;    // the number of its ShardBoundaries, if any
+  model::KeyspaceId scanned_for_;   // the keyspace of the latest scanner
   bool is_scanned_ = false;         // the socket is on another reactor
   bool is_paused_ = false;          // the next request waits for the end of a pause
   std::size_t request_memory_ = 0;  // needed by a request that has not arrived completely
