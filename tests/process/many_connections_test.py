@@ -10,6 +10,7 @@ import time
 from harness import HANG_SECONDS, Cluster, skip, wait_until
 
 CONNECTIONS = 10_000
+BATCH = 1000
 SLOW = 500                        # of them have begun a command and do not go on
 BYTES_MAX = 4096                  # of resident memory for each silent connection
 COMMANDS = 300
@@ -45,8 +46,13 @@ def median_of_reads(node):
     return statistics.median(times) * 1e3
 
 
-def open_silent(node, count):
-    return [socket.create_connection(("127.0.0.1", node.redis), HANG_SECONDS) for _ in range(count)]
+def cost_of_batch(node, held):
+    """Adds silent connections to `held`, and returns the memory for each."""
+    before = resident_bytes(node)
+    held += [socket.create_connection(("127.0.0.1", node.redis), HANG_SECONDS)
+             for _ in range(BATCH)]
+    wait_until(lambda: connected(node) > len(held), "every connection is accepted")
+    return (resident_bytes(node) - before) / BATCH
 
 
 def main():
@@ -61,14 +67,14 @@ def main():
         with node.client() as client:
             assert client.call("CONFIG", "SET", "maxclients", CONNECTIONS + 100) == "OK"
         before_ms = median_of_reads(node)
+        held = []
+        # The median leaves out memory that a young node allocates once, whenever that happens.
+        silent = statistics.median(cost_of_batch(node, held) for _ in range(CONNECTIONS // BATCH))
         before = resident_bytes(node)
-        held = open_silent(node, CONNECTIONS)
-        wait_until(lambda: connected(node) > CONNECTIONS, "every connection is accepted")
-        silent = (resident_bytes(node) - before) / CONNECTIONS
         for each in held[:SLOW]:
             each.sendall(b"*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$100\r\nhalf")
         wait_until(lambda: connected(node) > CONNECTIONS, "slow clients are still there")
-        slow = (resident_bytes(node) - before - silent * CONNECTIONS) / SLOW
+        slow = (resident_bytes(node) - before) / SLOW
         during_ms = median_of_reads(node)
         print(f"{CONNECTIONS} connections: {silent:.0f} bytes each when silent, {slow:.0f} more "
               f"with half a command; GET of another client: median {before_ms:.3f} ms "
