@@ -42,6 +42,10 @@ def check_chunk_keyspace_is_protected(node):
 def check_recovery(cluster):
     """The last write needs a table, and the store's only address is that of the lost node."""
     survivor, lost = cluster.nodes
+    # A replica drops flushed rows a moment after their flush, and so before the next flush. With
+    # the counter's row, the increment would not need the store.
+    ask(survivor, ARCHIVE, ("SET", "later", 1))
+    wait_until_flushed(cluster.nodes)
     for node in cluster.nodes:  # the checkpoint has no row, and no later flush brings one back
         node.stop()
         node.flags[node.flags.index("--store-flush-after") + 1] = "1h"
