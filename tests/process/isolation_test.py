@@ -43,8 +43,10 @@ def check_top(node):
         except redis.RedisError:
             return False
         rows = {row["name"]: row for row in node.admin("usage")["keyspaces"]}
-        return rows.keys() == {"batch", "0"} and rows["batch"]["throttled"] > 0 and rows
-    assert wait_until(shows_both, "the limited keyspace is throttled")["batch"]["connections"] == 4
+        # The first client can be throttled before the last one has selected the database.
+        return (rows.keys() == {"batch", "0"} and rows["batch"]["throttled"] > 0
+                and rows["batch"]["connections"] == 4)
+    wait_until(shows_both, "the limited keyspace is throttled, and has its four connections")
     assert "batch" in order(node, "keyspace", "top")
     load.kill()
     load.wait()
