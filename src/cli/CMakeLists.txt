@@ -17,7 +17,9 @@ ostraka_module(
     demo/demo_command.cc
     data/export_command.cc
     data/import_command.cc
-    data/import_etcd.cc
+    etcd_import/import_etcd.cc
+    etcd_import/import_target.cc
+    etcd_import/running_source.cc
     data/load_endpoints.cc
     data/omitted_keyspaces.cc
     admin/admin_client.cc
@@ -103,7 +105,9 @@ ostraka_module(
     changes/change_lines.h
     changes/initial_keys.h
     changes/upserts.h
-    data/import_etcd.h
+    etcd_import/import_etcd.h
+    etcd_import/import_target.h
+    etcd_import/running_source.h
     data/load_endpoints.h
     data/omitted_keyspaces.h
     admin/replication_change.h

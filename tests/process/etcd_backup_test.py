@@ -228,7 +228,7 @@ def check_import(node, gateway, etcd, source):
     keys, revision = contents(source), source.revision()
     end(import_from(free_ports(1)[0], node), UNREACHABLE, "nothing was imported")
     end(import_from(node.http, node), FAILED, "nothing was imported")
-    end(import_from(etcd.port, node, "--follow"), USAGE)
+    end(import_from(etcd.port, node, "--replace"), USAGE)
     end(import_from(etcd.port, node, "--keyspace", "absent"), FAILED, "no etcd keyspace")
     assert gateway.revision() == 1
 

@@ -77,29 +77,32 @@ class EtcdCluster(Cluster):
         return wait_until(found, "the etcd keyspace has a leader")
 
 
-class RealEtcd:
-    """One etcd process, which runs inside the `with` block. `version` is a tuple of numbers."""
+def snapshot_tool(*words):
+    """Runs `etcdutl snapshot`, which is a part of etcdctl in etcd 3.4, and returns its output."""
+    done = subprocess.run([shutil.which("etcdutl") or "etcdctl", "snapshot", *map(str, words)],
+                          capture_output=True, text=True, timeout=120, check=False,
+                          env={"PATH": os.environ["PATH"]}, preexec_fn=die_with_parent)
+    assert done.returncode == 0, (words, done.stdout, done.stderr)
+    return done.stdout
 
-    def __init__(self, *flags):
+
+class RealEtcd:
+    """One etcd process, which runs inside the `with` block, with the data of the file
+    `snapshot` if there is one. `version` is a tuple of numbers."""
+
+    def __init__(self, *flags, snapshot=None):
         if shutil.which("etcd") is None:
             skip("etcd is not installed")
-        self.flags = flags
+        self.flags, self.snapshot = flags, snapshot
         self.port, self.peer = free_ports(2)
         self.folder = self.process = self.version = None
 
     def __enter__(self):
         self.folder = pathlib.Path(tempfile.mkdtemp(prefix="ostraka-test-etcd-"))
-        client, peer = (f"http://127.0.0.1:{port}" for port in (self.port, self.peer))
-        with open(self.folder / "log", "wb") as log:
-            self.process = subprocess.Popen(
-                ["etcd", "--name=e", f"--data-dir={self.folder}/data",
-                 f"--initial-cluster=e={peer}", f"--listen-peer-urls={peer}",
-                 f"--initial-advertise-peer-urls={peer}", f"--listen-client-urls={client}",
-                 f"--advertise-client-urls={client}", *self.flags],
-                stdin=subprocess.DEVNULL, stdout=log, stderr=log,
-                env={"PATH": os.environ["PATH"]}, preexec_fn=die_with_parent)
         try:
-            wait_until_served(self.port)
+            if self.snapshot is not None:
+                snapshot_tool("restore", self.snapshot, *self.member_flags())
+            self.start()
         except AssertionError as error:
             self.__exit__(type(error))
             raise
@@ -108,10 +111,30 @@ class RealEtcd:
         self.version = tuple(map(int, version.split(".")))
         return self
 
+    def member_flags(self):
+        peer = f"http://127.0.0.1:{self.peer}"
+        return ["--name=e", f"--data-dir={self.folder}/data", f"--initial-cluster=e={peer}",
+                f"--initial-advertise-peer-urls={peer}"]
+
+    def start(self):
+        client = f"http://127.0.0.1:{self.port}"
+        with open(self.folder / "log", "ab") as log:
+            self.process = subprocess.Popen(
+                ["etcd", *self.member_flags(), f"--listen-peer-urls=http://127.0.0.1:{self.peer}",
+                 f"--listen-client-urls={client}", f"--advertise-client-urls={client}",
+                 *self.flags],
+                stdin=subprocess.DEVNULL, stdout=log, stderr=log,
+                env={"PATH": os.environ["PATH"]}, preexec_fn=die_with_parent)
+        wait_until_served(self.port)
+
+    def kill(self):
+        if self.process is not None:
+            self.process.kill()
+            self.process.wait()
+
     def __exit__(self, kind, *_):
-        self.process.kill()
-        self.process.wait()
-        if kind is not None:
+        self.kill()
+        if kind is not None and self.process is not None:
             print(f"--- etcd\n{(self.folder / 'log').read_text(errors='replace')[-1000:]}")
         shutil.rmtree(self.folder, ignore_errors=True)
 

@@ -123,8 +123,29 @@ def omissions_are_reported(ours, endpoint):
     assert ours.ask("XPENDING", "jobs", "g").content[0].content == 2
 
 
+def module_values_are_listed_or_skipped(ours, endpoint):
+    # An unsigned number, a float, a double and a string.
+    value = (b"\x81\x45\xe2\x52\x38\xdf\x91\x2c\x03\x02\x05\x03" + bytes(4) + b"\x04" + bytes(8)
+             + b"\x05" + text(b"{}") + b"\x00")
+    documents = [b"\x07" + text(b"doc\n%d" % i) + value for i in range(103)]
+    expired = b"\xfc" + bytes(8)
+    dump = dump_of(string_key(b"first", FAR), expired, *documents, b"\x00" + text(b"last") + text(b"v"))
+    with file_with(dump, "d.rdb") as path:
+        told = run("import", path, "--endpoint", endpoint, code=2)
+        for words in ("103 of type ReJSON-RL", "'doc\\n99' in database 0", "and 3 more",
+                      "nothing was written"):
+            assert words in told, told
+        assert ours.ask("DBSIZE").content == 0
+        told = run("import", path, "--endpoint", endpoint, "--skip-module-values")
+        assert "imported: 2 keys" in told and "these keys are skipped" in told, told
+    assert values(ours, "first", "last") == [b"v", b"v"]
+    with file_with(dump_of(documents[0][:-3]), "d.rdb") as path:
+        assert "damaged" in run("import", path, "--endpoint", endpoint, "--skip-module-values", code=2)
+
+
 CASES = (preamble_and_commands, damage_writes_nothing, flushall_spares_other_databases,
-         into_another_database, folder_of_redis_7, oldest_format, omissions_are_reported)
+         into_another_database, folder_of_redis_7, oldest_format, omissions_are_reported,
+         module_values_are_listed_or_skipped)
 
 if __name__ == "__main__":
     run_cases(CASES, sys.argv[1:])

@@ -71,8 +71,9 @@ base::Result<etcd::StoreStatus> EtcdLoader::flush() {
     OSTRAKA_TRY(begin(/*has_auth=*/false));
   }
   batch_bytes_ = 0;
-  return send(
-      std::exchange(batch_, {.revision = batch_.revision, .generation = batch_.generation}));
+  return send(std::exchange(batch_, {.revision = batch_.revision,
+                                     .generation = batch_.generation,
+                                     .is_update = batch_.is_update}));
 }
 
 base::Status EtcdLoader::make_room(std::size_t bytes) {
@@ -86,6 +87,11 @@ base::Status EtcdLoader::make_room(std::size_t bytes) {
 base::Status EtcdLoader::add(etcd::LoadRequest part) {
   batch_.revision = std::max(batch_.revision, part.revision);
   batch_.generation = std::max(batch_.generation, part.generation);
+  batch_.is_update |= part.is_update;
+  for (std::string& key : part.deleted_keys) {
+    OSTRAKA_TRY(make_room(key.size()));
+    batch_.deleted_keys.push_back(std::move(key));
+  }
   for (const etcd::LeaseRecord& lease : part.leases) {
     OSTRAKA_TRY(make_room(0));
     batch_.leases.push_back(lease);

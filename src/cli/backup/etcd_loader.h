@@ -39,6 +39,13 @@ class EtcdLoader {
   [[nodiscard]] base::Status begin(bool has_auth);
   // Queues the part's leases, keys and auth rows. Add a lease before its keys, and each item once.
   [[nodiscard]] base::Status add(etcd::LoadRequest part);
+  // Sends the queued items. Call it between updates of different revisions.
+  [[nodiscard]] base::Result<etcd::StoreStatus> flush();
+  // After updates, which name a key or a lease repeatedly: the totals that finish() must find.
+  void expect(std::uint64_t keys, std::uint64_t leases) {
+    keys_ = keys;
+    leases_ = leases;
+  }
   // Opens the keyspace to clients and returns its status. The revision exceeds those that the
   // `lost` histories may have reached; see also etcd::LoadRequest.
   [[nodiscard]] base::Result<etcd::StoreStatus> finish(std::span<const etcd::KnownRevision> lost);
@@ -49,7 +56,6 @@ class EtcdLoader {
 
  private:
   [[nodiscard]] base::Result<etcd::StoreStatus> send(etcd::LoadRequest request);
-  [[nodiscard]] base::Result<etcd::StoreStatus> flush();
   [[nodiscard]] base::Status make_room(std::size_t bytes);
 
   BackupClient& client_;

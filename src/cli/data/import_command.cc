@@ -1,9 +1,9 @@
 // The subcommand `import`: copies keys into a cluster from Redis files, Redis or etcd.
 #include "cli/client/redis_server.h"
 #include "cli/commands.h"
-#include "cli/data/import_etcd.h"
 #include "cli/data/load_endpoints.h"
 #include "cli/data/omitted_keyspaces.h"
+#include "cli/etcd_import/import_etcd.h"
 #include "cli/flags/number_validators.h"
 #include "cli/flags/redis_flags.h"
 #include "cli/flags/tls_flags.h"
@@ -34,6 +34,7 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 namespace ostraka::cli {
 
@@ -43,29 +44,26 @@ class ImportCommand final : public Command {
  public:
   CLI::App* declare(CLI::App& root) override {
     CLI::App* app = root.add_subcommand("import", "Import keys from Redis or etcd");
-    CLI::Option* source = app->add_option("source", source_,
-                                          "An RDB file, an append-only file or its directory, "
-                                          "redis[s]://[[USER]:PASSWORD@]HOST:PORT, or "
-                                          "etcd[s]://[USER[:PASSWORD]@]HOST:PORT");
+    CLI::Option* source = app->add_option(
+        "source", source_,
+        "An RDB file, an append-only file or its directory, an etcd snapshot, "
+        "redis[s]://[[USER]:PASSWORD@]HOST:PORT, or etcd[s]://[USER[:PASSWORD]@]HOST:PORT");
     target_.declare(*app);
     endpoints_.declare(*app);
     source_tls_.declare(*app);
     app->add_option("--db", databases_.only,
                     "Import database 0 of the source into this database or keyspace number")
         ->check(non_negative_number());
-    app->add_option("--keyspace", etcd_keyspace_,
-                    "The empty etcd keyspace that receives an etcd source (default: etcd)");
-    app->add_option(
-           "--etcd-max-request-bytes", etcd_request_bytes_max_,
-           "The nodes' limit, which each key of an etcd source must fit (default: 1572864)")
-        ->check(CLI::Range(1024, 16 << 20));
+    declare_etcd_flags(*app);
     app->add_flag("--replace", replaces_,
                   "Allow non-empty target databases and overwrite keys with the same name");
     app->add_flag(
         "--follow", follows_,
-        "After the initial load, keep replicating writes from the running Redis until Ctrl-C");
+        "After the initial load, keep replicating writes from the running source until Ctrl-C");
     app->add_flag("--one-node", takes_one_node_,
                   "Import only the named server of a Redis Cluster instead of all masters");
+    app->add_flag("--skip-module-values", skips_module_values_,
+                  "Import a Redis source without the keys whose values belong to a module");
     app->add_flag("--finish", finishes_,
                   "Release the TTLs that an interrupted --follow deferred; takes no source")
         ->excludes(source);
@@ -78,15 +76,17 @@ class ImportCommand final : public Command {
         "by one. The source password can also be set in OSTRAKA_SOURCE_PASSWORD.\n"
         "With --follow, only the source expires keys until the command ends. Keep the\n"
         "source running until then: its replication offset proves that no write is missing.\n"
-        "An etcd is copied at one revision, with its leases and without its users. The keyspace\n"
-        "refuses clients until the copy is complete.\n"
+        "An etcd is copied with its revisions and leases. The keyspace refuses clients until the\n"
+        "copy is complete; with --follow, stop etcd's clients and then press Ctrl-C. Copied users\n"
+        "have no passwords, except the user in the URL, and root from OSTRAKA_ETCD_ROOT_PASSWORD.\n"
         "Exit codes: 0 success, 1 failed or incomplete, 2 invalid flags or input, 3 server "
         "unreachable.\n"
         "Examples:\n"
         "  ostraka import /var/lib/redis/dump.rdb\n"
         "  ostraka import /var/lib/redis/appendonlydir\n"
         "  ostraka import redis://10.0.0.7:6379 --endpoint 10.0.0.1:6379 --follow\n"
-        "  ostraka import etcd://10.0.0.7:2379 --endpoint 10.0.0.1:6379");
+        "  ostraka import etcd://10.0.0.7:2379 --endpoint 10.0.0.1:6379 --follow\n"
+        "  ostraka import snapshot.db --keyspace k8s");
     return app;
   }
 
@@ -100,11 +100,14 @@ class ImportCommand final : public Command {
           "and see 'ostraka standby status'; nothing was written");
       return kExitFailed;
     }
-    if (is_etcd_url(source_)) {
+    // With a flag for etcd, a damaged snapshot gets the error of etcd's reader.
+    const bool has_etcd_flags = !etcd_.keyspace.empty() || etcd_.copies_users.has_value();
+    if (is_etcd_source(source_) ||
+        (has_etcd_flags && !source_.empty() && !source_.contains("://"))) {
       return run_for_etcd();
     }
-    if (!etcd_keyspace_.empty()) {
-      print_error("--keyspace requires an etcd://HOST:PORT source; for Redis, use --db");
+    if (has_etcd_flags) {
+      print_error("--keyspace, --users and --no-users require an etcd source; for Redis, use --db");
       return kExitUsage;
     }
     if (finishes_) {
@@ -125,6 +128,9 @@ class ImportCommand final : public Command {
       return kExitUsage;
     }
     survey_ = *std::move(survey);
+    if (!report_module_values()) {
+      return kExitUsage;
+    }
     if (const int code = inspect_target(); code != kExitOk) {
       return code;
     }
@@ -139,6 +145,41 @@ class ImportCommand final : public Command {
   }
 
  private:
+  void declare_etcd_flags(CLI::App& app) {
+    app.add_option("--keyspace", etcd_.keyspace,
+                   "The empty etcd keyspace that receives an etcd source (default: etcd)");
+    app.add_option("--etcd-max-request-bytes", etcd_.request_bytes_max,
+                   "The nodes' limit, which each key of an etcd source must fit (default: 1572864)")
+        ->check(CLI::Range(1024, 16 << 20));
+    app.add_flag_function(
+        "--users,!--no-users", [this](std::int64_t count) { etcd_.copies_users = count > 0; },
+        "Whether to copy etcd's users, roles and authentication setting (default: yes for a "
+        "snapshot and with --follow)");
+  }
+
+  // Returns whether the import may go on.
+  [[nodiscard]] bool report_module_values() const {
+    std::uint64_t total = 0;
+    std::vector<std::string> types;
+    for (const auto& [type, count] : survey_.module_values) {
+      total += count;
+      types.push_back(fmt::format("{} of type {}", count, type));
+    }
+    if (total == 0) {
+      return true;
+    }
+    const std::uint64_t unlisted = total - survey_.first_module_keys.size();
+    print_error(fmt::format(
+        "{}{} keys have the value of a module, which cannot be imported ({}):\n  {}{}",
+        skips_module_values_ ? "warning: " : "", total, fmt::join(types, ", "),
+        fmt::join(survey_.first_module_keys, "\n  "),
+        unlisted > 0 ? fmt::format("\n  and {} more; SCAN with TYPE lists them", unlisted) : ""));
+    print_error(skips_module_values_
+                    ? "these keys are skipped"
+                    : "nothing was written; --skip-module-values imports the other keys");
+    return skips_module_values_;
+  }
+
   // Comes before the source is fetched, which may take long. If the target does not answer, or the
   // user may not run ROLE, the later steps report what goes wrong.
   [[nodiscard]] bool is_target_read_only() const {
@@ -152,15 +193,16 @@ class ImportCommand final : public Command {
   }
 
   int run_for_etcd() {
-    if (databases_.only.has_value() || replaces_ || follows_ || takes_one_node_ ||
+    if (databases_.only.has_value() || replaces_ || skips_module_values_ || takes_one_node_ ||
         endpoints_.uses_all() || !spool_.empty()) {
       print_error(
-          "--all-endpoints, --db, --replace, --follow, --one-node and --spool do not apply to an "
-          "etcd source");
+          "--all-endpoints, --db, --replace, --skip-module-values, --one-node and --spool do not "
+          "apply to an etcd source");
       return kExitUsage;
     }
-    return import_etcd(source_, source_tls_, target_,
-                       etcd_keyspace_.empty() ? "etcd" : etcd_keyspace_, etcd_request_bytes_max_);
+    etcd_.source = source_;
+    etcd_.follows = follows_;
+    return import_etcd(etcd_, source_tls_, target_);
   }
 
   // A later command may renew a key that has expired in the snapshot, so such keys are loaded too.
@@ -397,6 +439,7 @@ class ImportCommand final : public Command {
   base::Status load_snapshot(base::ByteView dump, migrate::KeyLoader& loader,
                              console::Progress& progress) {
     rdb::FileReader reader(dump, /*compares=*/false);
+    reader.skip_module_values([](const rdb::FileItem&, const std::string&) {});  // already reported
     for (;;) {
       OSTRAKA_ASSIGN(std::optional<rdb::FileItem> piece, reader.next());
       if (!piece.has_value()) {
@@ -421,14 +464,14 @@ class ImportCommand final : public Command {
   }
 
   std::string source_;
-  std::string etcd_keyspace_;
-  std::size_t etcd_request_bytes_max_ = std::size_t{3} << 19;
+  EtcdImportOptions etcd_;
   SourceTlsFlags source_tls_;
   RedisFlags target_;
   LoadEndpoints endpoints_;
   migrate::TargetDatabases databases_;
   bool takes_one_node_ = false;
   bool replaces_ = false;
+  bool skips_module_values_ = false;
   bool follows_ = false;
   bool finishes_ = false;
   bool finds_unfinished_ = false;  // an earlier run left kProgressKey behind

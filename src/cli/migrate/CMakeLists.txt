@@ -7,6 +7,9 @@ ostraka_module(
     dump/large_stream.cc
     dump/large_value.cc
     dump/temporary_file.cc
+    etcd/etcd_changes.cc
+    etcd/etcd_gateway.cc
+    etcd/etcd_source.cc
     expiry/expiry_release.cc
     follow/aof_replay.cc
     follow/command_spool.cc
@@ -19,7 +22,6 @@ ostraka_module(
     load/load_connection.cc
     load/rejections.cc
     load/value_assembler.cc
-    source/etcd_source.cc
     source/file_source.cc
     source/redis_cluster.cc
     source/server_source.cc
@@ -27,6 +29,9 @@ ostraka_module(
   HEADERS
     dump/dump_file.h
     dump/dump_keys.h
+    etcd/etcd_changes.h
+    etcd/etcd_gateway.h
+    etcd/etcd_source.h
     expiry/deferred_expiry.h
     expiry/expiry_release.h
     follow/aof_replay.h
@@ -39,7 +44,6 @@ ostraka_module(
     load/rejections.h
     load/target_databases.h
     load/value_assembler.h
-    source/etcd_source.h
     source/file_source.h
     source/redis_cluster.h
     source/server_source.h

@@ -23,6 +23,8 @@ inline constexpr std::size_t kAuthNameBytesMax = 512;
 inline constexpr std::size_t kSaltBytes = 16;
 inline constexpr std::size_t kHashBytes = 32;
 inline constexpr std::size_t kTokenKeyBytes = 32;
+// 32 MiB and about 0.1 s. The cost is stored with each password, so it can be raised later.
+inline constexpr std::uint8_t kHashCost = 15;
 // Bounds the memory of a login, 256 MiB, if a backup or a later release has chosen the cost.
 inline constexpr std::uint8_t kHashCostMax = 18;
 

@@ -69,6 +69,7 @@ constinit const Schema StoreStatus::kSchema = {{
     field<&StoreStatus::settings>(7, "settings"),
     field<&StoreStatus::is_loading>(8, "is_loading"),
     field<&StoreStatus::load_id>(9, "load_id"),
+    field<&StoreStatus::accepts_updates>(10, "accepts_updates"),
 }};
 
 constinit const Schema AuthRow::kSchema = {{
@@ -88,6 +89,8 @@ constinit const Schema LoadRequest::kSchema = {{
     field<&LoadRequest::load_id>(9, "load_id"),
     field<&LoadRequest::begin>(10, "begin"),
     field<&LoadRequest::has_auth>(11, "has_auth"),
+    field<&LoadRequest::is_update>(12, "is_update"),
+    field<&LoadRequest::deleted_keys>(13, "deleted_keys"),
 }};
 
 }  // namespace ostraka::etcd

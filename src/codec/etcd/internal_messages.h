@@ -118,7 +118,8 @@ struct StoreStatus {
   std::uint64_t history_bytes = 0;  // of the change log, including compacted rows not yet deleted
   StoreSettings settings = {};
   bool is_loading = false;
-  std::uint64_t load_id = 0;  // of the unfinished or the last load
+  std::uint64_t load_id = 0;     // of the unfinished or the last load
+  bool accepts_updates = false;  // see LoadRequest::is_update
   static const Schema kSchema;
 };
 
@@ -158,6 +159,11 @@ struct LoadRequest {
   bool begin = false;
   // Auth rows will follow. A store with its own users or roles refuses now, before it closes.
   bool has_auth = false;
+  // From cluster version 6, for a source that changes during the load. The batch brings its keys to
+  // `revision`, and is ignored once a batch of a later revision has arrived: a delayed duplicate
+  // would otherwise undo that batch. The batches of one revision must have distinct keys.
+  bool is_update = false;
+  std::vector<std::string> deleted_keys = {};  // only with `is_update`
   static const Schema kSchema;
 };
 

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <charconv>
 #include <iterator>
+#include <utility>
 
 namespace ostraka::codec {
 namespace {
@@ -103,6 +104,14 @@ base::Result<bool> HttpRequestParser::next(base::ByteView& in) {
   }
   request_.body = body_;
   return !in_body_;
+}
+
+std::string HttpRequestParser::drain_chunks() {
+  if (chunk_ == Chunk::none) {
+    return {};
+  }
+  request_.body = {};
+  return std::exchange(body_, {});
 }
 
 bool HttpRequestParser::take_body(base::ByteView& in) {

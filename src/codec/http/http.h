@@ -49,6 +49,8 @@ class HttpRequestParser {
   [[nodiscard]] const HttpRequest& request() const { return request_; }
   // The body bytes buffered so far.
   [[nodiscard]] std::size_t body_bytes() const { return body_.size(); }
+  // Removes what has arrived of a chunked body, so that an endless body stays within the limit.
+  [[nodiscard]] std::string drain_chunks();
   // A request has partly arrived.
   [[nodiscard]] bool in_request() const { return in_body_; }
 

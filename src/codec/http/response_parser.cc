@@ -85,6 +85,14 @@ base::Result<std::optional<HttpReply>> HttpResponseParser::next(base::ByteView& 
                    .keeps_alive = message_.request().keep_alive};
 }
 
+std::string HttpResponseParser::drain() {
+  if (status_ != 200) {
+    return {};
+  }
+  return body_until_close_.has_value() ? std::exchange(*body_until_close_, {})
+                                       : message_.drain_chunks();
+}
+
 std::optional<HttpReply> HttpResponseParser::finish() {
   if (status_ == 0) {
     return std::nullopt;

@@ -35,6 +35,9 @@ class HttpResponseParser {
   // must be passed again. After an error the connection must be closed. Errors: malformed,
   // too_large.
   [[nodiscard]] base::Result<std::optional<HttpReply>> next(base::ByteView& in);
+  // For a streamed response: removes what has arrived of a body without a length. A response with
+  // another status than 200 keeps its body.
+  [[nodiscard]] std::string drain();
   // After the connection has ended: the response as far as it has arrived, so its body may be
   // truncated. nullopt if its head is incomplete.
   [[nodiscard]] std::optional<HttpReply> finish();

@@ -39,6 +39,17 @@ TEST(HttpResponseTest, FinishReturnsWhatHasArrived) {
   EXPECT_EQ(finished("HTTP/1.1 200 OK\r\nContent-"), std::nullopt);
 }
 
+TEST(HttpResponseTest, DrainingKeepsAnEndlessBodyWithinTheLimit) {
+  HttpResponseParser parser({.limits = {.body_bytes_max = 3}});
+  const auto drained = [&parser](base::ByteView in) {
+    EXPECT_FALSE(parser.next(in).value().has_value());
+    return parser.drain();
+  };
+  EXPECT_EQ(drained("HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n3\r\nab"), "ab");
+  EXPECT_EQ(drained("c\r\n"), "c");
+  EXPECT_EQ(drained("3\r\ndef\r\n"), "def");
+}
+
 TEST(HttpResponseTest, BoundsABodyWithoutALength) {
   HttpResponseParser parser({.limits = {.body_bytes_max = 2}, .allows_body_until_close = true});
   base::ByteView in = "HTTP/1.0 200 OK\r\n\r\nab";

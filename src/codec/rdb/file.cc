@@ -159,9 +159,14 @@ void FileReader::skip_slot_import() {
 
 // A module's auxiliary data is unusable without the module.
 void FileReader::skip_module() {
-  enum Kind : std::uint8_t { end = 0, signed_one = 1, unsigned_one = 2, single = 3, real = 4 };
   skipped_modules_.insert(module_name(read_length(in_)));
   skip_lengths(2);  // when the module wants to load it
+  skip_module_fields();
+}
+
+// Each field has its kind in front, so a reader without the module can find the end.
+void FileReader::skip_module_fields() {
+  enum Kind : std::uint8_t { end = 0, signed_one = 1, unsigned_one = 2, single = 3, real = 4 };
   for (std::uint64_t kind = read_length(in_); kind != end && in_.ok(); kind = read_length(in_)) {
     if (kind == signed_one || kind == unsigned_one) {
       skip_lengths(1);
@@ -178,6 +183,14 @@ base::Result<std::optional<FileItem>> FileReader::read_key(std::uint8_t form) {
   piece.expires_ms = std::exchange(expires_ms_, std::nullopt);
   const std::string name =
       "key '" + piece.key.substr(0, 64) + "' of database " + std::to_string(database_);
+  if (form == kModuleValueForm && on_module_value_ != nullptr) {
+    const std::string type = module_name(read_length(in_));
+    skip_module_fields();
+    if (in_.ok()) {
+      on_module_value_(piece, type);
+      return std::nullopt;
+    }
+  }
   if (in_.ok() && !type_of(form, dialect_)) {
     return std::unexpected(error(base::ErrorCode::format_unknown,
                                  name + " has " + std::string(explain_form(form, dialect_))));

@@ -13,8 +13,12 @@
 #include <set>
 #include <string>
 #include <string_view>
+#include <utility>
 
 namespace ostraka::rdb {
+
+// The type byte of a value that belongs to a module, in every dialect.
+inline constexpr std::uint8_t kModuleValueForm = 7;
 
 struct FileItem {
   enum class Kind : std::uint8_t { key, library };
@@ -33,6 +37,10 @@ class FileReader {
   // `file` outlives the reader. The file's checksum is verified only if `compares` is set.
   FileReader(base::ByteView file, bool compares);
 
+  // Reports and skips the keys whose values belong to a module, instead of failing at the first.
+  using OnModuleValue = std::function<void(const FileItem& key, const std::string& type)>;
+  void skip_module_values(OnModuleValue on_skipped) { on_module_value_ = std::move(on_skipped); }
+
   // The next item, or none at the end. Errors: malformed, format_unknown; both give the offset.
   [[nodiscard]] base::Result<std::optional<FileItem>> next();
   // Bytes consumed. At the end this is the size of the dump, which commands may follow.
@@ -50,8 +58,9 @@ class FileReader {
   void read_note();
   void skip_slot_import();
   void skip_module();
+  void skip_module_fields();
   void skip_lengths(int count);
-  // None if the collection is empty.
+  // None if the key is skipped.
   [[nodiscard]] base::Result<std::optional<FileItem>> read_key(std::uint8_t form);
   [[nodiscard]] base::Status compare();
   [[nodiscard]] base::Error error(base::ErrorCode code, std::string_view what) const;
@@ -68,6 +77,7 @@ class FileReader {
   std::uint64_t database_of_commands_ = 0;
   std::optional<std::int64_t> expires_ms_;
   std::set<std::string> skipped_modules_;
+  OnModuleValue on_module_value_;
 };
 
 // Receives keys whose values may arrive in several parts.

@@ -25,6 +25,7 @@ ostraka_module(
     lock/lock_service.cc
     lock/observe_call.cc
     maintenance/maintenance_service.cc
+    maintenance/snapshot_call.cc
     server.cc
     services.cc
     unavailable_server.cc
@@ -73,6 +74,7 @@ ostraka_module(
     lock/observe_call.h
     lock/queue_keys.h
     maintenance/maintenance_service.h
+    maintenance/snapshot_call.h
     services.h
     version.h
     watch/dispatcher.h
@@ -90,6 +92,7 @@ ostraka_module(
     auth/auth_service_test.cc
     kv/kv_test.cc
     lock/lock_test.cc
+    maintenance/snapshot_call_test.cc
     server_test.cc
     services_test.cc
     testing/fake_call.cc

@@ -327,9 +327,9 @@ TEST(Maintenance, HashKvDependsOnTheKeysButNotOnTheSteps) {
 
 TEST(Services, RefusalsNameTheCommandToUse) {
   TestNode node;
-  for (const char* name : {"Cluster/MemberAdd", "Cluster/MemberRemove", "Cluster/MemberUpdate",
-                           "Cluster/MemberPromote", "Maintenance/Snapshot",
-                           "Maintenance/MoveLeader", "Maintenance/Downgrade"}) {
+  for (const char* name :
+       {"Cluster/MemberAdd", "Cluster/MemberRemove", "Cluster/MemberUpdate",
+        "Cluster/MemberPromote", "Maintenance/MoveLeader", "Maintenance/Downgrade"}) {
     const grpc::Status status = node.status(std::string("/etcdserverpb.") + name, etcd::Empty{});
     EXPECT_EQ(status.code, grpc::Code::unimplemented);
     EXPECT_NE(status.message.find("`ostraka "), std::string::npos) << name;

@@ -4,6 +4,7 @@ ostraka_module(
   SOURCES
     auth/authorize.cc
     auth/commands.cc
+    auth/import_rows.cc
     auth/key_set.cc
     auth/records.cc
     backup_rows.cc
@@ -24,6 +25,7 @@ ostraka_module(
     store.cc
   HEADERS
     auth/auth.h
+    auth/import_rows.h
     backup_rows.h
     limits.h
     memory_rows.h

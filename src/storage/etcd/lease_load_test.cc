@@ -221,6 +221,31 @@ TEST_F(EtcdLoad, OnlyTheLoadThatBeganLastContinues) {
   EXPECT_TRUE(refuses({.kvs = kvs, .load_id = 2}));
 }
 
+TEST_F(EtcdLoad, ADelayedUpdateDoesNotUndoALaterOne) {
+  limits = kExtendedLimits;
+  const auto key = [](const char* name, std::int64_t revision) {
+    return KeyValue{.key = name, .create_revision = 2, .mod_revision = revision, .version = 1};
+  };
+  const LoadRequest copy{.kvs = {key("a", 2), key("b", 2)}, .revision = 5, .is_update = true};
+  const LoadRequest update{
+      .kvs = {key("a", 6)}, .revision = 7, .is_update = true, .deleted_keys = {"b", "absent"}};
+  for (const LoadRequest& batch : {copy, update, copy, update, copy}) {
+    EXPECT_TRUE(call<StoreStatus>(CommandKind::load, batch).accepts_updates);
+  }
+  call<StoreStatus>(CommandKind::load, LoadRequest{.revision = 8, .finish = true});
+  EXPECT_EQ(range(all_keys_at()).kvs, std::vector{key("a", 6)});
+  EXPECT_EQ(status().live_bytes, 1U);
+}
+
+TEST_F(EtcdLoad, IgnoresUpdatesAsOlderReleasesDoBeforeClusterVersion6) {
+  const KeyValue kv{.key = "a", .create_revision = 2, .mod_revision = 2, .version = 1};
+  call<StoreStatus>(CommandKind::load, LoadRequest{.kvs = {kv}});
+  const auto loaded = call<StoreStatus>(
+      CommandKind::load, LoadRequest{.revision = 3, .is_update = true, .deleted_keys = {"a"}});
+  EXPECT_EQ(loaded.key_count, 1U);
+  EXPECT_FALSE(loaded.accepts_updates);
+}
+
 TEST_F(EtcdLoad, RecoverySkipsRevisionsAndCompactsTheRest) {
   put("a", "1");
   put("a", "2");

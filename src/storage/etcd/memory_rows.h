@@ -1,4 +1,4 @@
-// Rows in a std::map, for tests and fuzz targets. Threads: one.
+// Rows in a std::map, for tools, tests and fuzz targets. Threads: one.
 #pragma once
 
 #include "base/assert.h"

@@ -61,7 +61,8 @@ StoreStatus status_of(const Context& context) {
                      .history_bytes = header.history_bytes,
                      .settings = {.compact_after_ms = header.compact_after_ms},
                      .is_loading = header.is_loading,
-                     .load_id = header.load_id};
+                     .load_id = header.load_id,
+                     .accepts_updates = context.limits.is_extended};
   for (const PendingDeletion& deletion : context.extension.deletions) {
     status.key_count -= deletion.keys_left;
     status.live_bytes -= deletion.bytes_left;

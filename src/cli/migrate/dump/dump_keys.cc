@@ -309,7 +309,7 @@ class Copier {
     const base::ByteView value = payload.substr(0, payload.size() - kFooterBytes);
     const auto form = static_cast<std::uint8_t>(value.front());
     const rdb::Dialect dialect = rdb::dialect_of(payload);
-    if (dialect == rdb::Dialect::redis ||
+    if (dialect == rdb::Dialect::redis || form == rdb::kModuleValueForm ||
         (rdb::type_of(form, dialect) && !rdb::has_expiries(form, dialect))) {
       return write(database, key, expires_ms, value);
     }

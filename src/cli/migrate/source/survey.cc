@@ -11,6 +11,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <functional>
 #include <limits>
 #include <map>
 #include <span>
@@ -107,6 +108,7 @@ class Surveyor {
  private:
   base::Status add_snapshot(SourcePart& part) {
     rdb::FileReader reader(part.bytes, /*compares=*/true);
+    reader.skip_module_values(std::bind_front(&Surveyor::add_module_value, this));
     for (;;) {
       OSTRAKA_ASSIGN(const auto item, reader.next());
       if (!item.has_value()) {
@@ -120,6 +122,15 @@ class Surveyor {
     part.commands_at =
         is_padding(part, part.bytes.substr(reader.offset())) ? part.bytes.size() : reader.offset();
     return {};
+  }
+
+  void add_module_value(const rdb::FileItem& item, const std::string& type) {
+    constexpr std::size_t kListedMax = 100;
+    ++survey_.module_values[type];
+    if (survey_.first_module_keys.size() < kListedMax) {
+      survey_.first_module_keys.push_back(fmt::format(
+          "'{}' in database {} ({})", console::printable(item.key), item.database, type));
+    }
   }
 
   base::Status add_item(const rdb::FileItem& item) {

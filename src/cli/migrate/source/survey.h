@@ -9,6 +9,7 @@
 #include "codec/rdb/file.h"
 
 #include <cstdint>
+#include <map>
 #include <set>
 #include <string>
 #include <vector>
@@ -25,6 +26,9 @@ struct Survey {
   std::set<std::uint64_t> command_databases;
   // For each snapshot: the source's database that its replication stream starts in.
   std::vector<std::uint64_t> stream_databases;
+  // The number of keys whose values belong to a module, by type, and descriptions of the first.
+  std::map<std::string, std::uint64_t> module_values;
+  std::vector<std::string> first_module_keys;
   // Describes source data that the cluster cannot store.
   std::vector<std::string> omissions;
 };

@@ -18,8 +18,6 @@ namespace {
 
 using etcd::CommandKind;
 
-// 32 MiB and about 0.1 s. The cost is stored with each password, so it can be raised later.
-constexpr std::uint8_t kHashCost = 15;
 constexpr base::Duration kTokenLifetime = base::Duration::seconds(3600);
 
 static_assert(etcd::kHashBytes == port::kPasswordHashBytes);
@@ -62,7 +60,7 @@ ResponseTask serve_authenticate(PasswordHasher* hasher, TaskCall* call) {
   OSTRAKA_CO_ASSIGN(const auto record, lookup.unpack<etcd::LoginRecord>());
 
   // An unknown user costs a hash too, so that the response time does not reveal who exists.
-  etcd::Credentials credentials{.cost = kHashCost};
+  etcd::Credentials credentials{.cost = etcd::kHashCost};
   if (!record.credentials.empty()) {
     call->call().set_target(request.name);  // an unknown name may be a misplaced password
     OSTRAKA_CO_ASSIGN(credentials, or_internal_error(etcd::decode_credentials(record.credentials)));
@@ -94,7 +92,7 @@ port::Task<CallResult<std::string>> new_credentials(PasswordHasher* hasher, Task
   constexpr std::size_t kRandomBytes = etcd::kSaltBytes + etcd::kTokenKeyBytes;
   OSTRAKA_CO_ASSIGN(const std::string random,
                     or_internal_error(call->context().options.secrets->random_bytes(kRandomBytes)));
-  etcd::Credentials credentials{.cost = kHashCost,
+  etcd::Credentials credentials{.cost = etcd::kHashCost,
                                 .salt = random.substr(0, etcd::kSaltBytes),
                                 .token_key = random.substr(etcd::kSaltBytes)};
   OSTRAKA_CO_ASSIGN(credentials.hash,

@@ -10,6 +10,14 @@ void TaskCall::run(base::ByteView message) {
   message_.reset();
 }
 
+port::Task<> TaskCall::send_part(std::string response) {
+  call().send(response);
+  co_await port::yield();
+  while (!call().is_writable()) {
+    co_await writable_.wait();
+  }
+}
+
 port::Task<CallResult<etcd::StoreStatus>> TaskCall::read_status(etcd::CommandKind check,
                                                                 ReadMode mode) {
   CommandOutcome checked = co_await execute_command(&context().client, check, caller(), {}, mode);

@@ -8,6 +8,7 @@
 #include "gateway/etcd/call/unary_call.h"
 #include "port/task/task.h"
 #include "port/task/task_group.h"
+#include "port/task/wait.h"
 
 #include <functional>
 #include <optional>
@@ -54,6 +55,11 @@ class TaskCall final : public UnaryCall {
   port::Task<CallResult<etcd::StoreStatus>> read_status(etcd::CommandKind check,
                                                         ReadMode mode = ReadMode::replica);
 
+  // For a method that streams responses: sends one before the task's own, and then waits until the
+  // client has read enough.
+  port::Task<> send_part(std::string response);
+  void on_writable() override { writable_.notify_all(); }
+
   // Also completes the header.
   template <typename Response>
   [[nodiscard]] std::string encode_response(Response response) const {
@@ -66,6 +72,7 @@ class TaskCall final : public UnaryCall {
 
   const Serve serve_;
   std::optional<base::ByteView> message_;  // during run()
+  port::Condition writable_;
   port::TaskGroup tasks_;
 };
 

@@ -3,6 +3,7 @@
 #include "base/hash.h"
 #include "codec/etcd/cluster_messages.h"
 #include "gateway/etcd/call/task_call.h"
+#include "gateway/etcd/maintenance/snapshot_call.h"
 #include "gateway/etcd/version.h"
 
 #include <algorithm>
@@ -133,7 +134,7 @@ class MaintenanceService final : public Service {
                       "own version")));
     methods.push_back(method<etcd::SnapshotRequest, etcd::SnapshotResponse>(
         "/etcdserverpb.Maintenance/Snapshot", "/v3/maintenance/snapshot",
-        unimplemented("to back up this keyspace, use `ostraka backup create`")));
+        start<TaskCall>(context_, &serve_snapshot)));
     methods.back().streams_responses = true;
   }
 

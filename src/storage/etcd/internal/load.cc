@@ -94,6 +94,15 @@ base::Status load_keys(Context& context, const std::vector<KeyValue>& kvs) {
   return {};
 }
 
+base::Status delete_loaded_keys(Context& context, const std::vector<std::string>& keys) {
+  KeyWriter writer(context);
+  for (const std::string& key : keys) {
+    OSTRAKA_TRY(writer.select(key));
+    OSTRAKA_TRY(writer.overwrite(std::nullopt));
+  }
+  return {};
+}
+
 base::Status load_auth_rows(Context& context, const LoadRequest& request) {
   const std::vector<AuthRow>& rows = request.auth_rows;
   if ((request.has_auth || !rows.empty()) && !context.header.has_loaded_auth) {
@@ -152,6 +161,13 @@ base::Status load(Context& context, const LoadRequest& request) {
   if (!is_loadable(request.revision, 0) ||
       request.generation > static_cast<std::uint64_t>(kLoadedNumberMax)) {
     return context.refuse(Error::malformed, "the source's revision or generation");
+  }
+  // Before cluster version 6, other replicas may run a release that does not know these fields.
+  if (request.is_update && context.limits.is_extended) {
+    if (request.revision < header.loaded_revision) {
+      return {};
+    }
+    OSTRAKA_TRY(delete_loaded_keys(context, request.deleted_keys));
   }
   OSTRAKA_TRY(load_leases(context, request.leases));
   OSTRAKA_TRY(load_keys(context, request.kvs));
