@@ -93,7 +93,7 @@ class RealEtcd:
     def __init__(self, *flags, snapshot=None):
         if shutil.which("etcd") is None:
             skip("etcd is not installed")
-        self.flags, self.snapshot = flags, snapshot
+        self.flags, self.snapshot, self.restore_flags = flags, snapshot, ()
         self.port, self.peer = free_ports(2)
         self.folder = self.process = self.version = None
 
@@ -101,7 +101,7 @@ class RealEtcd:
         self.folder = pathlib.Path(tempfile.mkdtemp(prefix="ostraka-test-etcd-"))
         try:
             if self.snapshot is not None:
-                snapshot_tool("restore", self.snapshot, *self.member_flags())
+                snapshot_tool("restore", self.snapshot, *self.member_flags(), *self.restore_flags)
             self.start()
         except AssertionError as error:
             self.__exit__(type(error))
@@ -116,15 +116,18 @@ class RealEtcd:
         return ["--name=e", f"--data-dir={self.folder}/data", f"--initial-cluster=e={peer}",
                 f"--initial-advertise-peer-urls={peer}"]
 
-    def start(self):
+    def spawn(self, *flags):
         client = f"http://127.0.0.1:{self.port}"
         with open(self.folder / "log", "ab") as log:
             self.process = subprocess.Popen(
                 ["etcd", *self.member_flags(), f"--listen-peer-urls=http://127.0.0.1:{self.peer}",
                  f"--listen-client-urls={client}", f"--advertise-client-urls={client}",
-                 *self.flags],
+                 *self.flags, *flags],
                 stdin=subprocess.DEVNULL, stdout=log, stderr=log,
                 env={"PATH": os.environ["PATH"]}, preexec_fn=die_with_parent)
+
+    def start(self):
+        self.spawn()
         wait_until_served(self.port)
 
     def kill(self):

@@ -10,7 +10,7 @@ from etcd_backup_test import (LEASE, check_history_is_compacted, check_leases, c
                               refusal)
 from etcd_client import Etcdctl
 from etcd_servers import EtcdCluster, RealEtcd, snapshot_tool
-from harness import free_ports, wait_until
+from harness import wait_until
 from program import FAILED, USAGE, begin, end
 
 
@@ -63,25 +63,33 @@ def check_way_back(cluster, gateway, file):
         assert contents(restored) == keys
 
 
+def set_password_by_certificate(etcd, folder):
+    """The manual's step: a client certificate identifies root, which has no password."""
+    authority = Authority(folder, "ca")
+    server, root = authority.issue("server"), authority.issue("root")
+    url = f"https://127.0.0.1:{etcd.port}"
+    etcd.kill()
+    etcd.spawn("--client-cert-auth", f"--trusted-ca-file={authority.cert}",
+               f"--cert-file={server.cert}", f"--key-file={server.key}",
+               f"--listen-client-urls={url}", f"--advertise-client-urls={url}")
+    as_root = Etcdctl([etcd.port], f"--cacert={authority.cert}", f"--cert={root.cert}",
+                      f"--key={root.key}", scheme="https")
+    as_root("user", "passwd", "reader", "--interactive=false", text="new\n")
+    etcd.kill()
+    etcd.start()
+
+
 def check_way_back_with_users(cluster, gateway, file):
     add_users(gateway)
     first = cluster.nodes[:1]
     cluster.etcdctl("--user=reader:old", nodes=first).refused("permission denied", "snapshot",
                                                               "save", file)
     cluster.etcdctl("--user=root:old", nodes=first)("snapshot", "save", file)
-    # The manual's step: a client certificate identifies root, which has no password.
-    authority = Authority(pathlib.Path(cluster.folder), "ca")
-    server, root = authority.issue("server"), authority.issue("root")
-    etcd = RealEtcd(snapshot=file)
-    secure = free_ports(1)[0]
-    etcd.flags = ("--bcrypt-cost=4", "--client-cert-auth", f"--trusted-ca-file={authority.cert}",
-                  f"--cert-file={server.cert}", f"--key-file={server.key}",
-                  f"--listen-client-urls=http://127.0.0.1:{etcd.port},https://127.0.0.1:{secure}")
-    as_root = Etcdctl([secure], f"--cacert={authority.cert}", f"--cert={root.cert}",
-                      f"--key={root.key}", scheme="https")
-    with etcd, etcd.gateway() as restored:
-        check_users(restored, lambda: as_root("user", "passwd", "reader", "--interactive=false",
-                                              text="new\n"))
+    with RealEtcd(snapshot=file) as etcd, etcd.gateway() as restored:
+        def set_password():
+            set_password_by_certificate(etcd, pathlib.Path(cluster.folder))
+            restored.connection.close()
+        check_users(restored, set_password)
 
 
 def check_damaged_files(node, gateway, file):

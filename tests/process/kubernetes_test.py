@@ -31,6 +31,7 @@ DEPLOYMENT = {"metadata": {"name": "web"}, "spec": {
 class ControlPlane:
     def __init__(self, cluster):
         self.cluster, self.folder = cluster, pathlib.Path(cluster.folder)
+        self.store_ports = [node.etcd for node in cluster.nodes]
         self.port = free_ports(1)[0]
         self.authority = Authority(self.folder, "ca")
         self.tls = ssl.create_default_context(cafile=self.authority.cert)
@@ -64,7 +65,7 @@ class ControlPlane:
                 "server": url, "certificate-authority": str(self.authority.cert)}}],
             "users": [{"name": "admin", "user": {"token": TOKEN}}],
             "contexts": [{"name": "test", "context": {"cluster": "test", "user": "admin"}}]}))
-        endpoints = ",".join(f"http://127.0.0.1:{node.etcd}" for node in self.cluster.nodes)
+        endpoints = ",".join(f"http://127.0.0.1:{port}" for port in self.store_ports)
         self.spawn("kube-apiserver", f"--etcd-servers={endpoints}", "--etcd-compaction-interval=9s",
                    "--bind-address=127.0.0.1", "--advertise-address=127.0.0.1",
                    f"--secure-port={self.port}", "--endpoint-reconciler-type=none",
