@@ -75,6 +75,7 @@ struct Options {
   std::vector<cluster::InitialMember> discover = {};
   std::string peer_secret;
   std::uint64_t audit_bytes_max = 100U << 20;  // of all files of the audit log together
+  std::string audit_entry;  // the name in the data directory that holds the audit log; empty: none
   // The highest cluster version that this binary supports.
   model::ClusterVersion version_known = model::kClusterVersionNewest;
   // How long all members must have supported a new cluster version before it is raised, which ends
@@ -97,6 +98,7 @@ struct Options {
   std::map<std::string, std::string> redis_keyspace;
   std::vector<std::string> sentinel_names;  // the master names for Sentinel clients; empty: off
   std::string sentinel_announce;  // HOST[:PORT] for those clients; empty: the listen address
+  bool sentinel_roles = false;    // ROLE, INFO and HELLO agree with SENTINEL
   std::string flags_json = "{}";  // for GET /admin/flags; holds no secret
   std::string config_file;        // for INFO
   std::string executable;         // for INFO

@@ -4,11 +4,12 @@ returns the port of the node that took the write, or the text of an error."""
 import contextlib
 import subprocess
 
-from harness import HANG_SECONDS, Redis, die_with_parent, wait_until
+from harness import HANG_SECONDS, Cluster, Redis, die_with_parent, wait_until
 from program import USAGE, tool
 
 PASSWORD = "sentinel-test-password"
 FLAGS = ("--sentinel-name", "mymaster,jobs", "--requirepass", PASSWORD)
+ROLE_FLAGS = (*FLAGS, "--sentinel-roles", "on")
 
 
 class ClientProcess:
@@ -84,3 +85,14 @@ def check_kill(cluster, clients):
             for key in ("before", "after"):
                 assert survivor.insist("GET", f"{client.name}:{key}") == client.name.encode()
     return master
+
+
+def check_client_that_checks_roles(name, command):
+    with Cluster(3, flags=ROLE_FLAGS) as cluster:
+        cluster.start_all()
+        ports = [node.redis for node in cluster.nodes]
+        client = ClientProcess(name, command, ports)
+        wait_for_writes(cluster, client, "before", at_master=False)
+        check_kill(cluster, [client])
+        # The first client may have kept its connection to a replica.
+        wait_for_writes(cluster, ClientProcess(name, command, ports), "new", at_master=False)

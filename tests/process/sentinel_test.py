@@ -68,7 +68,7 @@ def check_replies(cluster):
         identifiers = {int(each["port"]): each["runid"]
                        for each in states(client, "sentinels", "jobs")}
         assert second.call("SENTINEL", "myid").decode() == identifiers[cluster.nodes[1].redis]
-        assert client.call("ROLE")[0] == b"master"
+        assert client.call("ROLE") == second.call("ROLE") == [b"master", 0, []]
         assert client.call("SENTINEL", "get-master-addr-by-name", "other") is None
         assert "No such master" in error_of(client, "SENTINEL", "replicas", "other")
         assert "unknown subcommand" in error_of(client, "SENTINEL", "failover", "jobs")

@@ -108,6 +108,7 @@ ostraka_module(
     consistency/leaderless_commands.cc
     consistency/conflict_commands.cc
     acl/acl_commands.cc
+    sentinel/reported_role.cc
     sentinel/sentinel_commands.cc
     server/admin_commands.cc
     client/client_commands.cc
@@ -251,6 +252,7 @@ ostraka_module(
     types/geo/geo_arguments.h
     consistency/client_session.h
     command/handlers.h
+    sentinel/reported_role.h
     sentinel/sentinel_commands.h
     server/info_constants.h
     command/argument_cursor.h

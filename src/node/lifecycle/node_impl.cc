@@ -40,7 +40,7 @@ namespace ostraka::node {
 namespace {
 
 // Avoids creating a database in a directory that is used for something else.
-base::Status refuse_foreign_files(port::FileSystem& files) {
+base::Status refuse_foreign_files(port::FileSystem& files, std::string_view audit_entry) {
   // Files that an interrupted first start can leave, or that a fresh file system has.
   constexpr std::array<std::string_view, 5> kFresh{"LOCK", "origin", "origin.new", "IDENTITY.new",
                                                    "lost+found"};
@@ -51,7 +51,7 @@ base::Status refuse_foreign_files(port::FileSystem& files) {
       return {};  // an Ostraka directory, complete or not
     }
     if (std::ranges::find(kFresh, name) == kFresh.end() && !name.starts_with(kDiscoveryFile) &&
-        !name.starts_with(cluster::kForkFile)) {
+        !name.starts_with(cluster::kForkFile) && name != audit_entry) {
       foreign = name;
     }
   }
@@ -113,7 +113,7 @@ void Node::Impl::stop(std::move_only_function<void()> on_stopped) {
 base::Status Node::Impl::start() {
   context_.started_at = context_.now();
   port::FileSystem& files = context_.environment.files;
-  OSTRAKA_TRY(refuse_foreign_files(files));
+  OSTRAKA_TRY(refuse_foreign_files(files, context_.options.audit_entry));
   OSTRAKA_ASSIGN(const std::optional<wal::Identity> stored, wal::open_data_directory(files));
   return stored.has_value() ? open_existing_directory(*stored) : begin_empty_directory();
 }

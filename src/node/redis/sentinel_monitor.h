@@ -30,6 +30,7 @@ class SentinelMonitor final : public gateway::resp::SentinelView {
   [[nodiscard]] const std::vector<std::string>& names() const override {
     return node_.options.sentinel_names;
   }
+  [[nodiscard]] bool reports_roles() const override { return node_.options.sentinel_roles; }
   [[nodiscard]] gateway::resp::SentinelTopology topology(bool uses_tls) const override;
 
   void on_peer(model::NodeId peer, bool is_connected);

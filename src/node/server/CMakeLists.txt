@@ -7,10 +7,12 @@ ostraka_module(
     etcd_settings.cc
     flag_table.cc
     flags.cc
+    security/audit_directory.cc
     security/data_directory.cc
     json_log.cc
     security/encryption.cc
     security/exposure.cc
+    security/tls_files.cc
     process/cgroup.cc
     process/child_process.cc
     process/cpu_limit.cc
@@ -40,9 +42,11 @@ ostraka_module(
     run.h
     secrets.h
   INTERNAL_HEADERS
+    security/audit_directory.h
     security/data_directory.h
     security/encryption.h
     security/exposure.h
+    security/tls_files.h
     process/cgroup.h
     process/child_process.h
     process/cpu_limit.h

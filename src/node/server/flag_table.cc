@@ -83,6 +83,9 @@ constexpr FlagRow kRedisFlags[] = {
     {"sentinel-announce", &Flags::sentinel_announce,
      "HOST or HOST:PORT at which Sentinel clients reach this node (default: from --redis and "
      "--redis-tls)"},
+    {"sentinel-roles", &Flags::sentinel_roles,
+     "on or off. With on, only the node that SENTINEL names reports master in ROLE, INFO and "
+     "HELLO, as clients that read from replicas require; set it on all nodes (default: off)"},
 };
 
 constexpr FlagRow kEtcdFlags[] = {

@@ -58,6 +58,7 @@ struct Flags {
   std::optional<std::string> log_format = {};
   std::optional<std::string> sentinel_name = {};      // NAME,…
   std::optional<std::string> sentinel_announce = {};  // HOST[:PORT]
+  std::optional<std::string> sentinel_roles = {};     // on or off
   std::optional<std::string> lease = {};
   std::optional<std::int64_t> cache_mb = {};
   std::optional<std::int64_t> block_cache_mb = {};
@@ -204,6 +205,7 @@ struct Settings {
   bool logs_json = false;
   std::vector<std::string> sentinel_names = {};
   std::string sentinel_announce = {};
+  bool sentinel_roles = false;
   Login standby_login = {};
   Login lock_login = {};
   std::string encryption_key_file = {};           // empty: the data directory is not encrypted

@@ -205,8 +205,7 @@ const char* directory_advice(const base::Error& error) {
 }
 
 // On failure, logs the reason and returns false.
-bool check_addresses_and_open_directory(const Settings& settings, port::Network& network,
-                                        DataDirectory& directory) {
+bool open_directories(const Settings& settings, port::Network& network, DataDirectory& directory) {
   if (const std::string problem = problem_of_addresses(settings, network); !problem.empty()) {
     last_line(problem);
     return false;
@@ -223,31 +222,6 @@ bool check_addresses_and_open_directory(const Settings& settings, port::Network&
     return false;
   }
   return true;
-}
-
-// Leaves `files` null if there is no audit log. On failure, logs the reason and returns false.
-bool open_audit_directory(const std::string& path, std::unique_ptr<port::FileSystem>& files) {
-  if (path.empty()) {
-    return true;
-  }
-  auto opened = file::open_file_system(path);
-  // The lock shows that the directory is writable, and keeps out other nodes and the data
-  // directory.
-  const base::Status locked =
-      opened.has_value() ? (*opened)->lock() : std::unexpected(opened.error());
-  if (!locked.has_value()) {
-    last_line(fmt::format("--audit-dir {}: {}; each node needs a writable directory of its own",
-                          path, locked.error().context));
-    return false;
-  }
-  files = *std::move(opened);
-  return true;
-}
-
-bool open_directories(const Settings& settings, port::Network& network, DataDirectory& directory,
-                      std::unique_ptr<port::FileSystem>& audit_files) {
-  return check_addresses_and_open_directory(settings, network, directory) &&
-         open_audit_directory(settings.audit_dir, audit_files);
 }
 
 class Listener final : public node::NodeListener {
@@ -356,6 +330,7 @@ node::Options node_options(const RunOptions& options, Secrets secrets, const Mem
   out.flags_json = options.flags_json;
   out.sentinel_names = settings.sentinel_names;
   out.sentinel_announce = settings.sentinel_announce;
+  out.sentinel_roles = settings.sentinel_roles;
   out.executable = options.executable;
   out.seed = random_seed();
   out.audit_bytes_max = settings.audit_bytes.value_or(out.audit_bytes_max);
@@ -524,7 +499,6 @@ ExitCode run(const RunOptions& options) {
   }
   const engine_rocksdb::Options engine = engine_options(options.settings, memory, log);
   DataDirectory directory(options.settings, log);  // outlives the reactor, whose jobs may write
-  std::unique_ptr<port::FileSystem> audit_files;
   EventLoops loops(options.settings.reactors);
   net::Reactor& reactor = loops.main();
   prepared->redis.turn_began = [&reactor] { return reactor.turn_began(); };
@@ -534,9 +508,10 @@ ExitCode run(const RunOptions& options) {
   }
   ScheduledBackups schedule(options.settings, *prepared->redis.users, reactor, log);
   LinuxProcess process(loops.group(), encryption, schedule);
-  if (!open_directories(options.settings, loops.group().network(), directory, audit_files)) {
+  if (!open_directories(options.settings, loops.group().network(), directory)) {
     return ExitCode::failed;
   }
+  prepared->audit_entry = directory.audit_entry();
   const std::unique_ptr<port::Interpreter> interpreter = make_interpreter(log);
   http2::Library http2;
   ServiceManager manager(reactor, log);
@@ -551,7 +526,7 @@ ExitCode run(const RunOptions& options) {
                                 .http2 = &http2,
                                 .secrets = &tls::secrets(),
                                 .reactors = &loops.group(),
-                                .audit_files = audit_files.get(),
+                                .audit_files = directory.audit_files(),
                                 .open_store = options.open_store};
   ChildBackups backups(options.settings);
   environment.backups = backups.if_configured();

@@ -43,7 +43,15 @@ base::Status resolve_announced_address(const std::string& given, Settings& out) 
 }  // namespace
 
 base::Status resolve_sentinel(const Flags& flags, Settings& out) {
+  const std::string roles = flags.sentinel_roles.value_or("off");
+  if (roles != "on" && roles != "off") {
+    return refuse_sentinel_flag(fmt::format("--sentinel-roles '{}': expected on or off", roles));
+  }
+  out.sentinel_roles = roles == "on";
   if (!flags.sentinel_name.has_value()) {
+    if (out.sentinel_roles) {
+      return refuse_sentinel_flag("--sentinel-roles requires --sentinel-name");
+    }
     return flags.sentinel_announce.has_value()
                ? refuse_sentinel_flag("--sentinel-announce requires --sentinel-name")
                : base::Status();

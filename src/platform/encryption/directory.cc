@@ -66,14 +66,16 @@ DataKeyUses find_data_keys(port::FileSystem& stored, std::optional<Content> cont
   return uses;
 }
 
-base::Result<bool> has_no_data(port::FileSystem& stored, Content content) {
+base::Result<bool> has_no_data(port::FileSystem& stored, Content content,
+                               std::string_view audit_entry) {
   // What a new file system has, and what an interrupted first start can leave.
   constexpr std::array<std::string_view, 6> kHarmless{"lost+found", "LOCK",       "KEYRING.new",
                                                       "origin",     "origin.new", "IDENTITY.new"};
   OSTRAKA_ASSIGN(const std::vector<std::string> names, stored.list("."));
   return std::ranges::all_of(names, [&](const std::string& name) {
-    return content == Content::backup ? !name.starts_with(kBackupPrefix) && name != "IDENTITY"
-                                      : std::ranges::find(kHarmless, name) != kHarmless.end();
+    return content == Content::backup
+               ? !name.starts_with(kBackupPrefix) && name != "IDENTITY"
+               : name == audit_entry || std::ranges::find(kHarmless, name) != kHarmless.end();
   });
 }
 
@@ -100,9 +102,12 @@ std::unexpected<base::Error> refuse_without_keyring(port::FileSystem& stored,
 
 base::Result<std::shared_ptr<Keyring>> open_keyring(port::FileSystem& stored,
                                                     const MasterKeys& masters,
-                                                    std::optional<Content> content, Access access) {
+                                                    std::optional<Content> content, Access access,
+                                                    std::string_view audit_entry) {
   const auto may_create = [&]() -> base::Result<bool> {
-    return access == Access::create && content.has_value() ? has_no_data(stored, *content) : false;
+    return access == Access::create && content.has_value()
+               ? has_no_data(stored, *content, audit_entry)
+               : false;
   };
   // The lock is a file, so a directory that will be refused is not locked.
   if (access != Access::read && (is_encrypted(stored) == true || may_create() == true)) {
@@ -123,9 +128,9 @@ base::Result<std::shared_ptr<Keyring>> open_keyring(port::FileSystem& stored,
 // NOLINTBEGIN(clang-analyzer-cplusplus.NewDeleteLeaks): the result owns the file system
 base::Result<Directory> open_encrypted(std::unique_ptr<port::FileSystem> stored,
                                        const MasterKeys& masters, std::optional<Content> content,
-                                       Access access) {
+                                       Access access, std::string_view audit_entry) {
   OSTRAKA_ASSIGN(const std::shared_ptr<Keyring> keyring,
-                 open_keyring(*stored, masters, content, access));
+                 open_keyring(*stored, masters, content, access, audit_entry));
   if (content.has_value() && keyring->content() != *content) {
     return key_refusal(*content == Content::node ? "it is a backup, not a data directory"
                                                  : "it is a data directory, not a backup");
@@ -195,11 +200,13 @@ base::Result<std::optional<MasterKeys>> read_master_keys(const std::string& key_
 
 base::Result<Directory> open_directory(std::unique_ptr<port::FileSystem> stored,
                                        const std::optional<MasterKeys>& masters,
-                                       std::optional<Content> content, Access access) {
+                                       std::optional<Content> content, Access access,
+                                       std::string_view audit_entry) {
   const std::string root = stored->root();
   base::Result<Directory> opened =
-      masters.has_value() ? open_encrypted(std::move(stored), *masters, content, access)
-                          : open_plaintext(std::move(stored), content);
+      masters.has_value()
+          ? open_encrypted(std::move(stored), *masters, content, access, audit_entry)
+          : open_plaintext(std::move(stored), content);
   // The errors of the file system name the directory themselves.
   if (!opened.has_value() && (opened.error().code == ErrorCode::unauthenticated ||
                               opened.error().context.starts_with(kKeyringName))) {

@@ -15,6 +15,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 
 namespace ostraka::encryption {
 
@@ -43,12 +44,14 @@ struct Directory {
     const std::string& key_file, const std::string& directory);
 
 // `masters` must be given exactly if the directory is encrypted. Without `content`, either kind of
-// directory is accepted, but none is created. Does not rotate keys.
+// directory is accepted, but none is created. Does not rotate keys. The name `audit_entry` in a
+// data directory does not count as data, because the audit log is never encrypted.
 //
 // Errors, whose context is a complete message: unauthenticated (the keys do not fit the directory),
 // corruption (of KEYRING), format_unknown, busy, and those of the file system.
 [[nodiscard]] base::Result<Directory> open_directory(std::unique_ptr<port::FileSystem> stored,
                                                      const std::optional<MasterKeys>& masters,
-                                                     std::optional<Content> content, Access access);
+                                                     std::optional<Content> content, Access access,
+                                                     std::string_view audit_entry = {});
 
 }  // namespace ostraka::encryption

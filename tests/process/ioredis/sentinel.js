@@ -1,12 +1,13 @@
-// Runs ioredis with Sentinel: sentinel.js PASSWORD PORT... For each line on stdin, it writes that
-// key, reads it at a replica, and prints the port of the node that took the write.
+// Runs ioredis with Sentinel: sentinel.js [--check-roles] PASSWORD PORT... For each line on stdin,
+// it writes that key, reads it at a replica, and prints the port of the node that took the write.
 "use strict";
 const assert = require("node:assert/strict");
 const readline = require("node:readline");
 const Redis = require("ioredis");
 
 async function main() {
-  const [password, ...ports] = process.argv.slice(2);
+  const checksRoles = process.argv[2] === "--check-roles";
+  const [password, ...ports] = process.argv.slice(checksRoles ? 3 : 2);
   const options = {
     name: "mymaster",
     sentinels: ports.map((port) => ({host: "127.0.0.1", port: Number(port)})),
@@ -16,9 +17,9 @@ async function main() {
   };
   // ioredis discovers the other sentinels only while it looks up the master. A replica's client
   // needs the whole list, or it could never reconnect after its one sentinel was killed.
-  const sentinels = options.sentinels.slice(0, 1);
+  const sentinels = checksRoles ? [...options.sentinels] : options.sentinels.slice(0, 1);
   const master = new Redis({...options, sentinels, failoverDetector: true});
-  const replica = new Redis({...options, role: "slave", enableReadyCheck: false});
+  const replica = new Redis({...options, role: "slave", enableReadyCheck: checksRoles});
   for (const client of [master, replica]) {
     client.on("error", () => {});  // a broken connection; the client reconnects
   }

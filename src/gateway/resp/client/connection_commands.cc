@@ -9,6 +9,7 @@
 #include "gateway/resp/database/keyspace_address.h"
 #include "gateway/resp/psync/followed_databases.h"
 #include "gateway/resp/pubsub/publishing.h"
+#include "gateway/resp/sentinel/reported_role.h"
 
 #include <algorithm>
 
@@ -65,8 +66,7 @@ void write_greeting(const LocalContext& context, RespWriter& reply) {
   reply.bulk("mode");
   reply.bulk(mode_of(context.server.options));
   reply.bulk("role");
-  // Every node of a primary cluster takes writes.
-  reply.bulk(context.server.info.standby().is_primary ? "master" : "replica");
+  reply.bulk(reported_role(context).is_master ? "master" : "replica");
   reply.bulk("modules");
   reply.array(0);
 }
@@ -221,19 +221,28 @@ void answer_unwatch(LocalContext& context, Arguments /*words*/, RespWriter& repl
 }
 
 void answer_role(LocalContext& context, Arguments /*words*/, RespWriter& reply) {
-  if (const StandbyFacts standby = context.server.info.standby(); !standby.is_primary) {
+  const ReportedRole role = reported_role(context);
+  if (!role.is_master) {
+    const char* const without_link = role.is_standby ? "sync" : "connect";
     reply.array(5);
     reply.bulk("slave");
-    reply.bulk(standby.primary_host);
-    reply.integer(standby.primary_port);
-    reply.bulk(standby.has_copy ? "connected" : "sync");
+    reply.bulk(role.master_host);
+    reply.integer(role.master_port);
+    reply.bulk(role.is_link_up ? "connected" : without_link);
     reply.integer(0);  // replication offset
     return;
   }
   reply.array(3);
   reply.bulk("master");
   reply.integer(0);  // replication offset; each Redis replica has its own
-  reply.array(0);
+  const std::vector<SentinelNode> replicas = role.replicas.value_or(std::vector<SentinelNode>());
+  reply.array(replicas.size());
+  for (const SentinelNode& replica : replicas) {
+    reply.array(3);
+    reply.bulk(replica.host);
+    reply.bulk_integer(replica.port);
+    reply.bulk_integer(0);
+  }
 }
 
 void answer_time(LocalContext& context, Arguments /*words*/, RespWriter& reply) {

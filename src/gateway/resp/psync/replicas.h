@@ -45,6 +45,7 @@ class Replicas {
   Replicas(const Replicas&) = delete;
   Replicas& operator=(const Replicas&) = delete;
 
+  [[nodiscard]] std::size_t size() const { return feeds_.size(); }
   [[nodiscard]] bool is_full() const { return feeds_.size() >= kMax; }
   // Null if the ID is not that of a recent connection to this node.
   [[nodiscard]] const ReplicaHistory* history(base::ByteView id) const;

@@ -1,7 +1,5 @@
 #include "gateway/resp/sentinel/sentinel_commands.h"
 
-#include "gateway/resp/sentinel/sentinel_view.h"
-
 #include <algorithm>
 #include <string>
 #include <string_view>
@@ -120,6 +118,11 @@ void answer_about_name(CommandId id, const SentinelTopology& topology, base::Byt
 
 }  // namespace
 
+SentinelTopology topology_for_client(const LocalContext& context) {
+  const ChannelListener* const connection = context.client.subscriptions.listener;
+  return context.server.options.sentinel->topology(connection != nullptr && connection->uses_tls);
+}
+
 void answer_sentinel(LocalContext& context, Arguments args, codec::RespWriter& reply) {
   const Options& options = context.server.options;
   if (options.sentinel == nullptr) {
@@ -130,9 +133,7 @@ void answer_sentinel(LocalContext& context, Arguments args, codec::RespWriter& r
                     : "ERR Sentinel support is off: start the nodes with --sentinel-name");
     return;
   }
-  const ChannelListener* const connection = context.client.subscriptions.listener;
-  const SentinelTopology topology =
-      options.sentinel->topology(connection != nullptr && connection->uses_tls);
+  const SentinelTopology topology = topology_for_client(context);
   const std::vector<std::string>& names = options.sentinel->names();
   const CommandId id = resolve_command(args)->id;
   if (id == CommandId::sentinel_myid) {

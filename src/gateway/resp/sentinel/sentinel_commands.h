@@ -2,8 +2,12 @@
 #pragma once
 
 #include "gateway/resp/command/local.h"
+#include "gateway/resp/sentinel/sentinel_view.h"
 
 namespace ostraka::gateway::resp {
+
+// With the addresses that suit this connection. Requires Options::sentinel.
+[[nodiscard]] SentinelTopology topology_for_client(const LocalContext& context);
 
 // Every subcommand except HELP.
 void answer_sentinel(LocalContext& context, Arguments args, codec::RespWriter& reply);

@@ -39,6 +39,8 @@ class SentinelView {
 
   // The master names that clients may ask for. All of them have the same topology.
   [[nodiscard]] virtual const std::vector<std::string>& names() const = 0;
+  // Whether ROLE, INFO and HELLO report the topology's roles, instead of `master` on every node.
+  [[nodiscard]] virtual bool reports_roles() const = 0;
   // With the nodes' TLS addresses, or with their plaintext addresses.
   [[nodiscard]] virtual SentinelTopology topology(bool uses_tls) const = 0;
 };

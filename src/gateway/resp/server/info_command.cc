@@ -2,6 +2,7 @@
 #include "codec/command/cache_text.h"
 #include "gateway/resp/command/local.h"
 #include "gateway/resp/psync/replicas.h"
+#include "gateway/resp/sentinel/reported_role.h"
 #include "gateway/resp/server/cache_commands.h"
 #include "gateway/resp/server/info_constants.h"
 
@@ -19,6 +20,7 @@ using codec::RespWriter;
 struct InfoInput {
   ServerContext& server;
   ServerFacts facts;
+  ReportedRole role;
   model::CacheLimit limit = {};  // of the selected database
   std::optional<CacheControl::Usage> usage = {};
 };
@@ -131,27 +133,35 @@ void write_stats(const InfoInput& in, Out out) {
 }
 
 // Proxies send writes only to a `master`, and reads only to a `slave` whose link is up.
-void write_role(const StandbyFacts& standby, Out out) {
-  if (standby.is_primary) {
+// `slave_read_only` tells a standby cluster from a replica under --sentinel-roles.
+void write_role(const ReportedRole& role, Out out) {
+  if (role.is_master) {
     fmt::format_to(out, "role:master\r\n");
     return;
   }
   fmt::format_to(out,
                  "role:slave\r\nmaster_host:{}\r\nmaster_port:{}\r\nmaster_link_status:{}\r\n"
-                 "slave_repl_offset:0\r\nslave_read_only:1\r\n",
-                 standby.primary_host, standby.primary_port, standby.has_copy ? "up" : "down");
+                 "slave_repl_offset:0\r\nslave_read_only:{:d}\r\n",
+                 role.master_host, role.master_port, role.is_link_up ? "up" : "down",
+                 role.is_standby);
 }
 
 void write_replication(const InfoInput& in, Out out) {
-  write_role(in.server.info.standby(), out);
+  write_role(in.role, out);
+  std::size_t listed = in.server.replicas == nullptr ? 0 : in.server.replicas->size();
   fmt::format_to(
       out,
       "connected_slaves:{}\r\nmaster_replid:{}\r\n"
       "ostraka_node:{}\r\nostraka_role:{}\r\nostraka_leader:{}\r\nostraka_nodes:{}\r\n{}",
-      in.facts.nodes - 1, in.facts.run_id, in.facts.node_name, in.facts.role, in.facts.leader_name,
-      in.facts.nodes, at_rest::kReplication);
+      in.role.replicas.has_value() ? listed + in.role.replicas->size() : in.facts.nodes - 1,
+      in.facts.run_id, in.facts.node_name, in.facts.role, in.facts.leader_name, in.facts.nodes,
+      at_rest::kReplication);
   if (in.server.replicas != nullptr) {
     fmt::format_to(out, "{}", in.server.replicas->describe());
+  }
+  for (const SentinelNode& node : in.role.replicas.value_or(std::vector<SentinelNode>())) {
+    fmt::format_to(out, "slave{}:ip={},port={},state=online,offset=0,lag=0\r\n", listed++,
+                   node.host, node.port);
   }
 }
 
@@ -266,6 +276,7 @@ void write_info(LocalContext& context, Arguments args, std::optional<CacheContro
                 RespWriter& reply) {
   const InfoInput input{.server = context.server,
                         .facts = context.server.info.facts(),
+                        .role = reported_role(context),
                         .limit = selected_cache_limit(context),
                         .usage = usage};
   std::string info;

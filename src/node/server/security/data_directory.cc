@@ -1,5 +1,6 @@
 #include "node/server/security/data_directory.h"
 
+#include "node/server/security/audit_directory.h"
 #include "platform/encryption/backup_locations.h"
 #include "platform/encryption/key_file.h"
 
@@ -57,14 +58,16 @@ base::Status DataDirectory::read_keys() {
 }
 
 base::Status DataDirectory::open(std::unique_ptr<port::FileSystem> stored) {
+  OSTRAKA_ASSIGN(audit_entry_, find_audit_entry(settings_));
   OSTRAKA_ASSIGN(directory_,
                  encryption::open_directory(std::move(stored), masters_, encryption::Content::node,
-                                            encryption::Access::create));
+                                            encryption::Access::create, audit_entry_));
   if (masters_.has_value()) {
     // A failure, as on a full disk, does not prevent the start: the old keys still work.
     report(rotate_keys(settings_, directory_, *masters_));
     masters_.reset();
   }
+  OSTRAKA_ASSIGN(audit_files_, open_audit_directory(settings_));
   return {};
 }
 

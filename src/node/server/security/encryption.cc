@@ -28,42 +28,21 @@ Encryption::Encryption(port::ReactorGroup& reactors, const TlsSettings& settings
       executor_(reactors.executor(port::kMainReactor)),
       settings_(settings),
       log_(log),
+      files_(executor_, settings, log, [this](TlsCredentials read) { use(std::move(read)); }),
       warning_(executor_.make_timer([this] { warn_of_expiry(); })) {}
 
-base::Status Encryption::read_files() {
-  tls::Files files{.certificate = {.flag = "tls-cert-file", .path = settings_.cert_file},
-                   .key = {.flag = "tls-key-file", .path = settings_.key_file},
-                   .ca_certificates = {.flag = "tls-ca-cert-file", .path = settings_.ca_cert_file}};
-  const bool has_certificate = !settings_.cert_file.empty();
-  tls::Credentials own;
-  if (has_certificate) {
-    OSTRAKA_ASSIGN(own, tls::Credentials::load(files));
-  }
-  // A server for which client certificates are optional would reject an unsuitable one.
-  if (has_certificate && !own.allows_client_auth()) {
-    files = {};
-  }
-  const auto load_trusting = [&files](const char* flag, const std::string& path) {
-    files.ca_certificates = {.flag = flag, .path = path};
-    return path.empty() ? tls::Credentials() : tls::Credentials::load(files);
-  };
-  OSTRAKA_ASSIGN(tls::Credentials standby,
-                 load_trusting("standby-ca-cert-file", settings_.standby_ca_cert_file));
-  OSTRAKA_ASSIGN(lock_credentials_,
-                 load_trusting("lock-ca-cert-file", settings_.lock_ca_cert_file));
-  standby_credentials_ = std::move(standby);
-  reactors_.run_exclusively([&] { credentials_ = std::move(own); });
-  if (has_certificate) {
+void Encryption::use(TlsCredentials credentials) {
+  reactors_.run_exclusively([&] { credentials_ = std::move(credentials); });
+  if (!settings_.cert_file.empty()) {
     report_certificate();
   }
-  return {};
 }
 
 void Encryption::report_certificate() {
   log_.write(node::LogLevel::info,
              fmt::format("TLS: the certificate in {} is valid until {}", settings_.cert_file,
-                         tls::date_of(credentials_.expires_at())));
-  if (settings_.peers != TlsMode::off && !credentials_.allows_client_auth()) {
+                         tls::date_of(credentials_.own.expires_at())));
+  if (settings_.peers != TlsMode::off && !credentials_.own.allows_client_auth()) {
     log_.write(
         node::LogLevel::error,
         fmt::format(
@@ -72,7 +51,7 @@ void Encryption::report_certificate() {
             settings_.cert_file));
   }
   if (!(settings_.standby_ca_cert_file.empty() && settings_.lock_ca_cert_file.empty()) &&
-      !credentials_.allows_client_auth()) {
+      !credentials_.own.allows_client_auth()) {
     log_.write(node::LogLevel::warning,
                fmt::format("TLS: the certificate in {} lacks clientAuth, so this node presents no "
                            "certificate to the paired cluster and the failover lock",
@@ -84,9 +63,10 @@ void Encryption::report_certificate() {
 std::unique_ptr<port::Network> Encryption::wrap(port::Executor& executor, port::Network& plain,
                                                 TlsMode mode,
                                                 const tls::NetworkOptions& options) const {
-  return mode == TlsMode::on     ? tls::make_network(executor, plain, credentials_, options)
-         : mode == TlsMode::both ? tls::make_mixed_network(executor, plain, credentials_, options)
-                                 : nullptr;
+  return mode == TlsMode::on ? tls::make_network(executor, plain, credentials_.own, options)
+         : mode == TlsMode::both
+             ? tls::make_mixed_network(executor, plain, credentials_.own, options)
+             : nullptr;
 }
 
 std::unique_ptr<port::Network> Encryption::for_clients(TlsMode mode,
@@ -125,11 +105,12 @@ void Encryption::open(std::size_t client_bytes) {
   const tls::NetworkOptions by_host_name{.verify_servers = tls::PeerVerification::required,
                                          .handshake_lane = kLaneOfNodes};
   if (!settings_.standby_ca_cert_file.empty()) {
-    for_standby_ = tls::make_network(executor_, plain, standby_credentials_, by_host_name);
+    for_standby_ = tls::make_network(executor_, plain, credentials_.standby, by_host_name);
   }
   if (!settings_.lock_ca_cert_file.empty()) {
-    for_lock_ = tls::make_network(executor_, plain, lock_credentials_, by_host_name);
+    for_lock_ = tls::make_network(executor_, plain, credentials_.lock, by_host_name);
   }
+  files_.watch();
 }
 
 void Encryption::add_networks(node::Environment& environment) const {
@@ -144,29 +125,28 @@ void Encryption::add_networks(node::Environment& environment) const {
 
 void Encryption::warn_of_expiry() {
   const std::int64_t left =
-      credentials_.expires_at().as_milliseconds() - executor_.wall_now().as_milliseconds();
+      credentials_.own.expires_at().as_milliseconds() - executor_.wall_now().as_milliseconds();
   if (left <= 0) {
     log_.write(node::LogLevel::error, fmt::format("TLS: the certificate in {} has expired and will "
-                                                  "be rejected; replace it and send SIGHUP",
+                                                  "be rejected; replace it",
                                                   settings_.cert_file));
   } else if (left < kWarnedDays * kDayMs) {
-    log_.write(
-        node::LogLevel::warning,
-        fmt::format("TLS: the certificate in {} expires in {} days; replace it and send SIGHUP",
-                    settings_.cert_file, left / kDayMs));
+    log_.write(node::LogLevel::warning,
+               fmt::format("TLS: the certificate in {} expires in {} days; replace it",
+                           settings_.cert_file, left / kDayMs));
   }
   warning_->arm(executor_.now() + base::Duration::milliseconds(kDayMs));
 }
 
 std::optional<base::WallTime> Encryption::certificate_expires_at() const {
-  return settings_.cert_file.empty() ? std::nullopt : std::optional(credentials_.expires_at());
+  return settings_.cert_file.empty() ? std::nullopt : std::optional(credentials_.own.expires_at());
 }
 
 void Encryption::append_metrics(base::MetricsText& out) const {
   out.gauge({"ostraka_tls_certificate_end_seconds",
              "Expiry time of this node's certificate, in seconds since 1970; +Inf without TLS."},
             !settings_.cert_file.empty()
-                ? static_cast<double>(credentials_.expires_at().as_milliseconds()) / 1000
+                ? static_cast<double>(credentials_.own.expires_at().as_milliseconds()) / 1000
                 : std::numeric_limits<double>::infinity());
 }
 

@@ -8,7 +8,7 @@
 #include "base/result.h"
 #include "node/environment.h"
 #include "node/server/flags.h"
-#include "platform/tls/credentials.h"
+#include "node/server/security/tls_files.h"
 #include "platform/tls/network.h"
 #include "port/executor.h"
 #include "port/network.h"
@@ -26,10 +26,11 @@ class Encryption {
   Encryption(const Encryption&) = delete;
   Encryption& operator=(const Encryption&) = delete;
 
-  // Reads the files, at startup and on reload. Invalid files change nothing. Errors:
+  // Reads the files, at startup and on SIGHUP. Invalid files change nothing. Errors:
   // invalid_argument; the context names the flag, the file and the problem.
-  [[nodiscard]] base::Status read_files();
+  [[nodiscard]] base::Status read_files() { return files_.read(); }
   // Call once, after read_files(). Handshakes use at most an eighth of `client_bytes` per network.
+  // From then on, changed files are reloaded.
   void open(std::size_t client_bytes);
   // Call after open(). A network stays null where the settings ask for no TLS, except that
   // the peers always get a network of the main reactor.
@@ -44,6 +45,7 @@ class Encryption {
                                                     const tls::NetworkOptions& options) const;
   [[nodiscard]] std::unique_ptr<port::Network> for_clients(TlsMode mode,
                                                            tls::NetworkOptions options) const;
+  void use(TlsCredentials credentials);
   void report_certificate();
   void warn_of_expiry();
 
@@ -51,10 +53,8 @@ class Encryption {
   port::Executor& executor_;
   const TlsSettings& settings_;
   node::Log& log_;
-  tls::Credentials credentials_;
-  // Other clusters may have other CAs, which must not be trusted for this one's nodes and clients.
-  tls::Credentials standby_credentials_;
-  tls::Credentials lock_credentials_;
+  TlsCredentials credentials_;
+  TlsFiles files_;
   std::unique_ptr<port::Network> for_clients_;
   std::unique_ptr<port::Network> for_redis_cluster_;
   std::unique_ptr<port::Network> for_redis_keyspace_;
