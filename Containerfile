@@ -6,8 +6,7 @@ RUN scripts/package
 
 FROM debian:13-slim
 COPY --from=build /src/build/release/packages/ /tmp/packages/
-# The Helm chart's probes use curl when clients need certificates.
-RUN apt-get update && apt-get install -y --no-install-recommends /tmp/packages/*.deb curl \
+RUN apt-get update && apt-get install -y --no-install-recommends /tmp/packages/*.deb \
   && rm -rf /tmp/packages /var/lib/apt/lists/* \
   && mkdir /data && chown ostraka:ostraka /data
 USER ostraka

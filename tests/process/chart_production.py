@@ -5,7 +5,6 @@ import contextlib
 import json
 import os
 import re
-import signal
 import socket
 import socketserver
 import ssl
@@ -181,7 +180,7 @@ def check_backups(release, store):
 
 def check_bundle(release):
     pod = release.container(0)
-    pod.must("sh", "-c", "ostraka debug bundle $TLS_FLAGS --output /tmp/bundle.tar")
+    pod.must("ostraka", "debug", "bundle", "--output", "/tmp/bundle.tar")
     with tarfile.open(pod.mounts["/tmp"] / "bundle.tar") as bundle:
         assert {f"ostraka-debug/nodes/db-{i}/flags.json" for i in range(3)} <= {*bundle.getnames()}
 
@@ -190,7 +189,6 @@ def check_renewal(release):
     pod, tls = release.container(0), client(release, "shop")
     renewed = ssl.PEM_cert_to_DER_cert(issue_for_pods(release).cert.read_text())
     release.mount(0)
-    pod.process.send_signal(signal.SIGHUP)
 
     def presented():
         with tls.wrap_socket(socket.create_connection((pod.host, 8380))) as connection:
@@ -204,6 +202,15 @@ def enter_maintenance(release, *indexes):
         pod = release.start(i)
         wait(lambda: pod.output().count("maintenance mode") > before, f"db-{i} is in maintenance")
         assert not release.passes(i, "readinessProbe")
+
+
+def check_probes_without_quorum(release):
+    """With client certificates, the probes are commands."""
+    release.container(1).stop()
+    release.container(2).stop()
+    wait(lambda: not release.passes(0, "readinessProbe"), "a Pod without a quorum is not ready")
+    assert release.passes(0, "livenessProbe")
+    release.run_all(1, 2)
 
 
 def check_recovery(release):
@@ -252,8 +259,9 @@ def check_production(release):
         wait(lambda: pods[0].execute("ostraka", "status", "--check"), "the cluster is healthy")
         check_bundle(release)
         check_renewal(release)
+        check_probes_without_quorum(release)
         check_recovery(release)
-        audit = (pods[0].mounts["/audit"] / "audit.log").read_text()
+        audit = (pods[0].volume / "audit/audit.log").read_text()
         assert '"user":"shop"' in audit and PASSWORD not in audit, "the log outlives its Pod"
 
 

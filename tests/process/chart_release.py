@@ -166,7 +166,8 @@ class Release:
             elif path == "/data":
                 assert volume["persistentVolumeClaim"]["claimName"] == f"data-db-{i}"
             else:
-                container.add_volume(path, is_kept="persistentVolumeClaim" in volume)
+                assert "emptyDir" in volume
+                container.add_volume(path)
 
     def start(self, i):
         """Does what the kubelet does with a new Pod. It stops the previous one."""

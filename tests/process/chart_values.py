@@ -27,12 +27,10 @@ REFUSED = {
     "extraArgs={--name,n1}": "--name cannot be set",
     "extraArgs={--redis}": "--redis needs a value",
     "flags.redis=off": "--redis must be HOST:PORT",
-    "flags.audit-dir=/data/audit": "--audit-dir must be outside /data",
     "backup.url=/data/backups": "--backup-dir must be outside /data",
     "backup.url=bucket/db": "url",
     "backup.url=s3://b/p,backup.every=hourly": "every",
     "backup.keep=7d": "need backup.url",
-    "audit.storage.size=1Gi": "needs audit.enabled",
     f"{MUTUAL},flags.http=off": "the probes use it",
     f"{MUTUAL},etcd.enabled=true": "etcd.clientNames",
     f"{TLS},etcd.enabled=true,etcd.clientNames={{a}}": "tls.requireClientCertificates",
@@ -86,11 +84,7 @@ def check_flags():
         "host=$(NODE_NAME),zone=w,witness=true"]
     assert arguments("--set=extraArgs={--insecure,--reactors,auto}")[-3:] == [
         "--insecure", "--reactors", "auto"]
-    # It works on a volume that already has data, so an existing release may have it.
-    inside = "--set=extraArgs={--audit-dir=/data/audit}"
-    assert values_of("audit-dir", inside) == ["/data/audit"]
-    assert "WARNING: with --audit-dir" in run("helm", "install", "db", CHART, "--dry-run=client",
-                                              *VALID, inside)
+    assert values_of("audit-dir", "--set=audit.enabled=true,flags.audit-dir=/logs") == ["/logs"]
 
 
 def check_tls_ports():

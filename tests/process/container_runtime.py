@@ -77,12 +77,11 @@ class Container:
         os.chown(self.volume, 0, USER)
         self.volume.chmod(0o2775)
 
-    def add_volume(self, path, is_kept):
-        """A further writable volume. Unless it `is_kept`, it is emptied. Returns its folder."""
+    def add_volume(self, path):
+        """A further writable volume, which is emptied. Returns its folder."""
         folder = self.root.with_name(self.root.name + path.replace("/", "."))
-        if not is_kept:
-            shutil.rmtree(folder, ignore_errors=True)
-        folder.mkdir(exist_ok=True)
+        shutil.rmtree(folder, ignore_errors=True)
+        folder.mkdir()
         os.chown(folder, 0, USER)
         folder.chmod(0o2775)
         (self.root / path.lstrip("/")).mkdir(parents=True, exist_ok=True)

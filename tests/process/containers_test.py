@@ -24,7 +24,7 @@ from harness import Redis, skip
 from kubernetes_test import ControlPlane
 from namespaces import enter, run
 
-PROGRAMS = ("docker-compose", "helm", "kube-apiserver", "kube-controller-manager", "etcd", "curl")
+PROGRAMS = ("docker-compose", "helm", "kube-apiserver", "kube-controller-manager", "etcd", "bash")
 RELEASED = "6a61a0fe"  # see tests/released/README.md
 
 
@@ -69,12 +69,13 @@ def check_compose(runtime):
     assert wait(lambda: members_of(nodes[0], *login), "the members are listed")["ostraka-0"][0] == 4
 
 
-def add_certificates(release, *pods):
+def add_certificates(release, *pods, has_hosts=True):
     """One for each Pod."""
     authority = release.kubernetes.authority
     files = {"ca.crt": authority.cert.read_bytes()}
     for i in pods:
-        made = authority.issue(f"db-{i}", f"DNS:db-{i}", f"DNS:{release.host(i)}")
+        hosts = [f"DNS:{release.host(i)}"] if has_hosts else []
+        made = authority.issue(f"db-{i}", f"DNS:db-{i}", *hosts)
         files |= {f"db-{i}.crt": made.cert.read_bytes(), f"db-{i}.key": made.key.read_bytes()}
     release.add_secret("tls", files)
     release.values.append("--set=tls.secretName=tls")
@@ -132,7 +133,7 @@ def check_ipv6(release):
         client.insist("SET", "greeting", "hello")
         assert b"from-the-volume" in client.call("SENTINEL", "MASTERS")[0]
     wait(lambda: labels_of(pods[0]).get("db-1") == {"host": "m1", "rack": "r1"}, "labels are set")
-    wait(lambda: '"login"' in (pods[0].mounts["/audit"] / "audit.log").read_text(),
+    wait(lambda: '"login"' in (pods[0].volume / "audit/audit.log").read_text(),
          "the login is audited")
 
 
@@ -191,7 +192,7 @@ def check_upgrade(release):
             check=False).returncode != 0:
         skip(f"needs git and the commit {RELEASED}")
     run("tar", "-xf", str(old), "-C", str(old.parent))
-    add_certificates(release, 0, 1, 2)
+    add_certificates(release, 0, 1, 2, has_hosts=False)  # the tools fall back to loopback
     release.install("--set=storage.className=fast,extraArgs={--log-format,json}",
                     chart=str(old.parent / "ostraka"))
     pods = release.run_all(0, 1, 2)
@@ -202,25 +203,15 @@ def check_upgrade(release):
         listed = release.call("GET", f"{release.path}/persistentvolumeclaims")["items"]
         return {each["metadata"]["name"]: each["metadata"]["uid"] for each in listed}
 
-    def roll(*order):
-        for i in order:
-            release.run_all(i)
-        read_greeting(pods[0])
-        assert wait(lambda: members_of(pods[0]), "the members are listed") == members
-        assert before.items() <= claims().items()
-
     before = claims()
     release.install("--reuse-values")
     release.install("--reuse-values", "--set=audit.enabled=true")
-    roll(2, 1, 0)
-
-    with_claim = ("--reuse-values", "--set=audit.storage.size=1Gi")
-    assert "adds or removes a volume claim" in release.helm(*with_claim).stderr
-    release.kubernetes.request("DELETE", f"{release.sets}/db?propagationPolicy=Orphan")
-    wait(lambda: not release.call("GET", release.sets)["items"], "the StatefulSet is deleted")
-    release.install(*with_claim)
-    roll(0, 1, 2)  # the controller gets no further than the first Pod that lacks the claim
-    assert {f"audit-db-{i}" for i in range(3)} <= claims().keys()
+    for i in (2, 1, 0):
+        release.run_all(i)
+    read_greeting(pods[0])
+    assert wait(lambda: members_of(pods[0]), "the members are listed") == members
+    assert claims() == before
+    assert (pods[0].volume / "audit").is_dir()
 
 
 # The last three may end the test as skipped.
@@ -233,7 +224,7 @@ PARTS = ("compose", "values", *RELEASES)
 def check_chart(runtime, parts):
     with RealEtcd() as etcd, ControlPlane(types.SimpleNamespace(
             folder=runtime.folder, nodes=[types.SimpleNamespace(etcd=etcd.port)])) as kubernetes:
-        kubernetes.start("statefulset,disruption,garbagecollector",
+        kubernetes.start("statefulset,disruption",
                          "--feature-gates=PodTopologyLabelsAdmission=true")
         for i in (0, 1, 2, 3, "witness-0"):
             labels = {ZONE: f"z{i}"} if i in range(3) else {}

@@ -16,8 +16,6 @@ encryption:
 
 audit:
   enabled: true
-  storage:
-    size: 1Gi
 
 backup:
   url: s3://backups/db

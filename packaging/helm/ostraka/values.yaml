@@ -25,10 +25,7 @@ encryption:
   secretName: ""
 
 audit:
-  enabled: false
-  storage:
-    size: "" # of a second volume claim per pod. Empty: the log is deleted with its pod
-    className: "" # default: that of the data volume
+  enabled: false # writes /data/audit/audit.log, on the data volume
 
 backup:
   url: "" # such as s3://BUCKET/PREFIX. Empty: no scheduled backups

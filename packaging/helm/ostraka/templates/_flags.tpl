@@ -30,7 +30,7 @@ etcd-tls: "on"
 etcd-client-names: {{ join "," .Values.etcd.clientNames | quote }}
 {{- end }}
 {{- if (.Values.audit).enabled }}
-audit-dir: /audit
+audit-dir: /data/audit
 {{- end }}
 {{- if (.Values.encryption).secretName }}
 encryption-key-file: /etc/ostraka/encryption/master.key
@@ -100,10 +100,8 @@ The server refuses a flag that is given twice.
 {{- fail (printf "--%s cannot be set: the chart decides each pod's name, data directory and seeds" .) }}
 {{- end }}
 {{- end }}
-{{- range $flag := list "audit-dir" "backup-dir" }}
-{{- if regexMatch "^(file://)?/data(/|$)" (get $flags $flag) }}
-{{- fail (printf "--%s must be outside /data, which is the data directory; see the values audit and backup" $flag) }}
-{{- end }}
+{{- if regexMatch "^(file://)?/data(/|$)" (get $flags "backup-dir") }}
+{{- fail "--backup-dir must be outside /data, which is the data directory; see the value backup" }}
 {{- end }}
 
 {{- $hasTls := not (empty .Values.tls.secretName) }}

@@ -53,8 +53,15 @@ app.kubernetes.io/managed-by: {{ .Release.Service }}
 {{- define "ostraka.probe" -}}
 {{- if .server.needsClientCertificates -}}
 # The kubelet has no client certificate, so the probe uses the plaintext port on loopback.
+# Over TLS, an expired certificate would restart the pod.
 exec:
-  command: [curl, --fail, --silent, --show-error, --noproxy, "*", "http://127.0.0.1:{{ .server.ports.loopback }}{{ .path }}"]
+  command:
+    - bash
+    - -c
+    - >-
+      exec 3<>/dev/tcp/127.0.0.1/{{ .server.ports.loopback }} &&
+      printf 'GET {{ .path }} HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n' >&3 &&
+      read -r _ status reason <&3 && echo "$status $reason" && [ "$status" = 200 ]
 {{- else -}}
 httpGet:
   path: {{ .path }}

@@ -1,5 +1,4 @@
 {{- /* Refuses combinations of values that the schema cannot explain. It renders nothing. */}}
-{{- $name := include "ostraka.name" . }}
 {{- if and (not .Values.tls.secretName) (or .Values.tls.requireClientCertificates (eq (.Values.tls.layout | default "") "cert-manager")) }}
 {{- fail "tls.layout and tls.requireClientCertificates need tls.secretName" }}
 {{- end }}
@@ -12,31 +11,21 @@
 {{- if and (not (.Values.backup).url) (or (.Values.backup).keep (.Values.backup).continuous) }}
 {{- fail "backup.keep and backup.continuous need backup.url" }}
 {{- end }}
-{{- if and ((.Values.audit).storage).size (not .Values.audit.enabled) }}
-{{- fail "audit.storage.size needs audit.enabled" }}
-{{- end }}
 {{- if and (.Values.serviceAccount).annotations (not .Values.serviceAccount.create) }}
 {{- fail "serviceAccount.annotations needs serviceAccount.create" }}
 {{- end }}
 {{- range .Values.extraEnv }}
-{{- if has .name (list "POD_NAME" "NODE_NAME" "ZONE" "SEEDS" "MAINTENANCE" "TLS_FLAGS" "OSTRAKA_PASSWORD") }}
+{{- if has .name (list "POD_NAME" "NODE_NAME" "ZONE" "SEEDS" "MAINTENANCE" "OSTRAKA_PASSWORD" "OSTRAKA_ENDPOINT" "OSTRAKA_CACERT" "OSTRAKA_CERT" "OSTRAKA_KEY") }}
 {{- fail (printf "extraEnv: the chart sets %s" .name) }}
 {{- end }}
 {{- end }}
 {{- range .Values.extraVolumes }}
-{{- if has .name (list "data" "audit" "auth" "tls" "encryption" "tmp") }}
+{{- if has .name (list "data" "auth" "tls" "encryption" "tmp") }}
 {{- fail (printf "extraVolumes: the chart uses the name %s" .name) }}
 {{- end }}
 {{- end }}
 {{- range .Values.extraVolumeMounts }}
 {{- if regexMatch "^/data(/|$)" .mountPath }}
 {{- fail (printf "extraVolumeMounts: %s is in the data directory, which must be empty at the first start" .mountPath) }}
-{{- end }}
-{{- end }}
-
-{{- /* Kubernetes would refuse the change only after Helm has applied the other objects. */}}
-{{- with lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}
-{{- if ne (gt (len .spec.volumeClaimTemplates) 1) (not (empty (($.Values.audit).storage).size)) }}
-{{- fail "audit.storage.size adds or removes a volume claim, which a StatefulSet does not allow; see \"Audit log\" in docs/guides/containers.md" }}
 {{- end }}
 {{- end }}

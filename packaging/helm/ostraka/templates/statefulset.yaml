@@ -135,13 +135,12 @@ spec:
             - name: OSTRAKA_PASSWORD
               valueFrom: {secretKeyRef: {name: {{ $auth | quote }}, key: password}}
             {{- if $tls }}
-            # For `ostraka debug bundle`, which reaches the other pods like its endpoint.
-            - name: TLS_FLAGS
-              value: >-
-                --endpoint=https://$(POD_NAME).{{ include "ostraka.domain" . }}:{{ $server.ports.http }}
-                --cacert={{ get $server.flags "tls-ca-cert-file" }}
-                --cert={{ get $server.flags "tls-cert-file" }}
-                --key={{ get $server.flags "tls-key-file" }}
+            # HTTPS comes first, because `debug bundle` reaches the other pods like its endpoint.
+            - name: OSTRAKA_ENDPOINT
+              value: https://$(POD_NAME).{{ include "ostraka.domain" . }}:{{ $server.ports.http }},http://127.0.0.1:8379,redis://127.0.0.1:6379
+            - {name: OSTRAKA_CACERT, value: {{ get $server.flags "tls-ca-cert-file" | quote }}}
+            - {name: OSTRAKA_CERT, value: {{ get $server.flags "tls-cert-file" | quote }}}
+            - {name: OSTRAKA_KEY, value: {{ get $server.flags "tls-key-file" | quote }}}
             {{- end }}
             {{- with .Values.extraEnv }}
             {{- toYaml . | nindent 12 }}
@@ -182,10 +181,6 @@ spec:
             {{- if $encryption }}
             - {name: encryption, mountPath: /etc/ostraka/encryption, readOnly: true}
             {{- end }}
-            {{- if (.Values.audit).enabled }}
-            # Not in /data: the server starts only in an empty directory or in its own.
-            - {name: audit, mountPath: /audit}
-            {{- end }}
             {{- with .Values.extraVolumeMounts }}
             {{- toYaml . | nindent 12 }}
             {{- end }}
@@ -201,28 +196,19 @@ spec:
         - name: encryption
           secret: {secretName: {{ $encryption | quote }}, defaultMode: 288}
         {{- end }}
-        {{- if and (.Values.audit).enabled (not (.Values.audit.storage).size) }}
-        - {name: audit, emptyDir: {}}
-        {{- end }}
         {{- with .Values.extraVolumes }}
         {{- toYaml . | nindent 8 }}
         {{- end }}
   volumeClaimTemplates:
-    {{- $claims := list (dict "name" "data" "size" (($own.storage).size | default "10Gi") "class" ($own.storage).className) }}
-    {{- with ((.Values.audit).storage).size }}
-    {{- $claims = append $claims (dict "name" "audit" "size" . "class" ($.Values.audit.storage.className | default ($own.storage).className)) }}
-    {{- end }}
-    {{- range $claims }}
     - metadata:
-        name: {{ .name }}
+        name: data
       spec:
         accessModes: [ReadWriteOnce]
-        {{- with .class }}
+        {{- with ($own.storage).className }}
         storageClassName: {{ . | quote }}
         {{- end }}
         resources:
           requests:
-            storage: {{ .size | quote }}
-    {{- end }}
+            storage: {{ ($own.storage).size | default "10Gi" | quote }}
 {{- end }}
 {{- end }}
