@@ -1,5 +1,5 @@
 cmake_minimum_required(VERSION 3.25)
-project(ostraka VERSION 0.2.0 LANGUAGES CXX)
+project(ostraka VERSION 0.3.0 LANGUAGES CXX)
 if(NOT CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
   message(FATAL_ERROR "Ostraka needs Clang (docs/design/0056-tasks.md); use a preset")
 endif()

@@ -48,7 +48,7 @@ struct CommandRow {
 // `ostraka-lab` (laboratory.h).
 [[nodiscard]] std::span<const CommandRow> program_commands();
 
-// The release and commit of this program, as "0.2.0+1a2b3c4d" (cmake/version_source.cmake).
+// The release and commit of this program, as "0.3.0+1a2b3c4d" (cmake/version_source.cmake).
 [[nodiscard]] std::string_view version();
 // The path of this executable, for starting servers.
 [[nodiscard]] std::string own_path();

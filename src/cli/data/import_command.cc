@@ -186,7 +186,12 @@ class ImportCommand final : public Command {
     for (const client::RedisServer& server : target_.servers()) {
       if (auto client = server.connect(base::Duration::seconds(2)); client.has_value()) {
         const base::Result<client::Reply> role = client->call({"ROLE"});
-        return role.has_value() && !role->items.empty() && role->items.front().text == "slave";
+        if (!role.has_value() || role->items.empty() || role->items.front().text != "slave") {
+          return false;
+        }
+        // With --sentinel-roles, a primary's nodes report that role too, but take writes.
+        const base::Result<client::Reply> info = client->call({"INFO", "replication"});
+        return !info.has_value() || !info->text.contains("slave_read_only:0");
       }
     }
     return false;
