@@ -2,9 +2,10 @@
 write through another node and the leader is killed.
 
 Every overwritten value is invalidated, reads never go back in time, and subscribers get each
-keyspace notification once.
+keyspace notification once. BCAST clients hear of writes in every kind of sharded keyspace.
 """
 
+import itertools
 import random
 import sys
 import threading
@@ -12,7 +13,9 @@ import time
 from collections import Counter
 from typing import Optional
 
-from harness import HANG_SECONDS, Cluster, Node, wait_until
+import backups
+from harness import HANG_SECONDS, Cluster, Node, Redis, wait_until
+from program import order
 from redis_py import connect, redis
 
 KEYS = [f"key:{i}" for i in range(20)]
@@ -110,6 +113,38 @@ class Listener:
         return self.events
 
 
+class Broadcast(Redis):
+    """A BCAST client that never reads a key. With RESP2 it is the target of a REDIRECT."""
+
+    def __init__(self, node: Node, protocol: int = 3) -> None:
+        super().__init__(node.redis)
+        self.told: list[Optional[bytes]] = []  # None: all keys
+        tracking = ("CLIENT", "TRACKING", "ON", "BCAST", "PREFIX", "user:")
+        if protocol == 3:
+            self.call("HELLO", 3)
+            self.call(*tracking)
+        else:
+            self.source = node.client()
+            redirect = self.call("CLIENT", "ID")
+            self.call("SUBSCRIBE", STALE)
+            self.source.call(*tracking, "REDIRECT", redirect)
+
+    def read(self):
+        kind = self.stream.peek(1)[:1]
+        if kind not in (b">", b"%", b"_"):
+            return super().read()
+        count = self.stream.readline()[1:-2]
+        if kind == b"_":
+            return None
+        return [self.read() for _ in range(int(count) * (2 if kind == b"%" else 1))]
+
+    def hear(self) -> list[Optional[bytes]]:
+        self.socket.sendall(self.encode("PING"))
+        while (message := self.read()) not in ("PONG", [b"pong", b""]):
+            self.told += message[-1] or [None]
+        return self.told
+
+
 def has_setting(node: Node) -> bool:
     return connect(node.redis, decode_responses=True).config_get(
         "notify-keyspace-events")["notify-keyspace-events"] == "$E"
@@ -205,6 +240,68 @@ def check_own_script(cluster: Cluster) -> None:
     close(holder, redirect)
 
 
+def hear_keys(clients: list[Broadcast], writer: Node, database: int) -> None:
+    """Writes until all clients are told the key itself. A null invalidation may stand in for it
+    while a node subscribes or a shard changes its leader."""
+    numbers = itertools.count()
+
+    def is_named() -> bool:
+        key = f"user:{database}:{writer.name}:{next(numbers)}".encode()
+        for client in clients:
+            client.hear().clear()
+        backups.ask(writer, database, ("SET", key, 1))
+        wait_until(lambda: all({key, None} & set(client.hear()) for client in clients),
+                   f"every client is told of {key!r} or of all keys")
+        return all(key in client.told for client in clients)
+    wait_until(is_named, f"the keys of database {database} are named")
+
+
+def leader_of(node: Node, keyspace: str) -> Optional[str]:
+    return next(each["leader"] for each in node.listed("shards") if each["keyspace"] == keyspace)
+
+
+def check_broadcast(reactors: int) -> None:
+    with Cluster(3, flags=["--reactors", str(reactors)]) as cluster:
+        cluster.start_all()
+        cluster.wait_for_leader()
+        first = cluster.nodes[0]
+        # Tracking is on before any keyspace exists.
+        clients = [Broadcast(node, protocol) for node in cluster.nodes for protocol in (2, 3)]
+        for database, kind in enumerate(("consensus", "primary-backup", "chain"), CUT):
+            backups.create_keyspace(cluster, kind, database, "--replication", kind, "--shards", 1)
+            for node in cluster.nodes:
+                hear_keys(clients, node, database)
+
+        leader = cluster.node(wait_until(lambda: leader_of(first, "consensus"), "a leader"))
+        survivor = next(node for node in cluster.nodes if node is not leader)
+        clients = [client for client in clients if client.socket.getpeername()[1] != leader.redis]
+        for client in clients:
+            client.hear().clear()
+        leader.kill()
+        wait_until(lambda: all(None in client.hear() for client in clients), "all keys are stale")
+        hear_keys(clients, survivor, CUT)
+
+
+def check_broadcast_at_once() -> None:
+    """The write comes before the client's node has subscribed at the shard's leader."""
+    with Cluster(3) as cluster:
+        cluster.start_all()
+        first = cluster.wait_for_leader()
+        backups.wait_for_backups(cluster)
+        order(first, "keyspace", "alter", 2, "--partition", "slots", "--shards", 1)
+        connect(first.redis).config_set("notify-keyspace-events", "E$")
+        for node in cluster.nodes:
+            wait_until(lambda n=node: has_setting(n), f"{node.name} knows the setting")
+            backups.ask(node, 2, ("SET", "warm", 1))
+        for node in cluster.nodes:
+            with Broadcast(node) as client, node.client() as subscriber:
+                subscriber.call("SUBSCRIBE", "__keyevent@2__:set")
+                backups.ask(node, 2, ("SET", "user:1", 1))
+                wait_until(client.hear, f"the client of {node.name} is told")
+                while subscriber.read()[-1] != b"user:1":
+                    pass
+
+
 def main() -> None:
     with Cluster(3) as cluster:
         cluster.start_all()
@@ -217,6 +314,9 @@ def main() -> None:
         check_own_script(cluster)
         check(cluster, WHOLE)
         check(cluster, CUT)
+    check_broadcast(reactors=1)
+    check_broadcast(reactors=3)
+    check_broadcast_at_once()
     print("ok")
 
 

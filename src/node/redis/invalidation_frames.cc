@@ -1,5 +1,6 @@
 #include "node/redis/invalidation_frames.h"
 
+#include <algorithm>
 #include <utility>
 
 namespace ostraka::node {
@@ -133,7 +134,7 @@ void InvalidationFrames::on_invalidations(model::NodeId from, base::Reader& in) 
   Source& source = sources_[from];
   if (source.series != series) {
     source.series = series;
-    tracking_.on_invalidations_missed();
+    on_invalidations_missed();
   }
   if (requested_at != 0) {
     source.requested_at = base::Instant::from_nanoseconds(requested_at);
@@ -147,7 +148,7 @@ void InvalidationFrames::on_invalidations(model::NodeId from, base::Reader& in) 
     }
     const base::ByteView key = in.bytes();
     if (!in.ok()) {
-      tracking_.on_invalidations_missed();
+      on_invalidations_missed();
       return;
     }
     tracking_.on_written(keyspace, key, writer);
@@ -163,7 +164,7 @@ void InvalidationFrames::on_peer(model::NodeId peer, bool connected) {
     sources_.erase(peer);
   }
   // A new peer may serve a read before it sends invalidations, and a lost peer sends no more.
-  tracking_.on_invalidations_missed();
+  on_invalidations_missed();
 }
 
 void InvalidationFrames::on_role(model::ShardId shard, bool leads) {
@@ -173,11 +174,40 @@ void InvalidationFrames::on_role(model::ShardId shard, bool leads) {
   }
 }
 
-void InvalidationFrames::tick() {
+// A BCAST client may have cached any sharded key, for example through another connection.
+void InvalidationFrames::on_invalidations_missed() {
+  if (!sharded_keyspaces_.empty() && tracking_.prefixes() > 0) {
+    tracking_.on_all_written();
+  } else {
+    tracking_.on_invalidations_missed();
+  }
+}
+
+void InvalidationFrames::follow_keyspaces(const model::Directory& directory) {
+  std::vector<model::KeyspaceId> sharded;
+  for (const model::ShardRecord& shard : directory.shards) {
+    if (sharded.empty() || sharded.back() != shard.bounds.keyspace) {
+      sharded.push_back(shard.bounds.keyspace);
+    }
+  }
+  // No leader reports the keys of a dropped keyspace.
+  if (!std::ranges::includes(sharded, sharded_keyspaces_)) {
+    on_invalidations_missed();
+  }
+  // Until now, BCAST clients were not told of missed writes.
+  if (sharded_keyspaces_.empty() && !sharded.empty() && tracking_.prefixes() > 0) {
+    tracking_.on_all_written();
+  }
+  sharded_keyspaces_ = std::move(sharded);
+}
+
+void InvalidationFrames::tick(const model::Directory& directory) {
+  follow_keyspaces(directory);
   const base::Instant now = executor_.now();
   std::erase_if(listeners_, [now](const auto& listener) { return now >= listener.second.until; });
   if (!tracking_.watches_shards()) {
     sources_.clear();
+    checked_at_ = now;
     return;
   }
   if (version_() < model::kClusterVersionCollections) {
@@ -185,8 +215,12 @@ void InvalidationFrames::tick() {
   }
   const auto silent = std::erase_if(
       sources_, [now](const auto& source) { return now - source.second.requested_at > kTrust; });
-  if (silent > 0) {
-    tracking_.on_invalidations_missed();
+  // A peer that has never answered, or stays silent, is not among the sources.
+  if (silent > 0 || (!are_all_reporting() && now - checked_at_ > kTrust)) {
+    on_invalidations_missed();
+    checked_at_ = now;
+  } else if (are_all_reporting()) {
+    checked_at_ = now;
   }
   std::string question;
   base::Writer(question).i64(now.as_nanoseconds());

@@ -11,6 +11,7 @@
 
 #include "gateway/resp/tracking/tracking.h"
 #include "model/cluster_version.h"
+#include "model/directory.h"
 #include "model/ids.h"
 #include "node/redis/end_of_turn_task.h"
 #include "port/executor.h"
@@ -22,6 +23,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <vector>
 
 namespace ostraka::node {
 
@@ -44,7 +46,7 @@ class InvalidationFrames final : public gateway::resp::InvalidationPeers {
   void on_peer(model::NodeId peer, bool connected);
   void on_role(model::ShardId shard, bool leads);
   // Twice a second.
-  void tick();
+  void tick(const model::Directory& directory);
 
  private:
   struct Source {
@@ -58,6 +60,8 @@ class InvalidationFrames final : public gateway::resp::InvalidationPeers {
 
   void on_subscribe_request(model::NodeId from, base::Reader& in);
   void on_invalidations(model::NodeId from, base::Reader& in);
+  void on_invalidations_missed();
+  void follow_keyspaces(const model::Directory& directory);
   void send();
   // On false, the subscriber will be notified that invalidations are missing.
   bool send_to(model::NodeId node, Listener& listener, std::int64_t answers,
@@ -72,7 +76,9 @@ class InvalidationFrames final : public gateway::resp::InvalidationPeers {
   std::map<model::NodeId, Source> sources_;
   std::map<model::NodeId, Listener> listeners_;
   std::set<model::ShardId> led_;
-  std::string changes_;              // written in this turn
+  std::vector<model::KeyspaceId> sharded_keyspaces_;  // sorted; as of the last tick
+  base::Instant checked_at_;  // when all peers last reported, or silence last invalidated all keys
+  std::string changes_;       // written in this turn
   model::KeyspaceId last_keyspace_;  // of the last key in changes_
   EndOfTurnTask turn_end_;
 };

@@ -251,7 +251,7 @@ void RedisFrontEnd::on_routed(bool is_migrating) {
 
 void RedisFrontEnd::tick() {
   tracking_lag_monitor_.tick(node_.replica(), node_.now());
-  invalidation_frames_->tick();
+  invalidation_frames_->tick(node_.parts.router()->map().directory());
   pubsub_frames_->tick();
   if (sentinel_ != nullptr) {
     sentinel_->tick();

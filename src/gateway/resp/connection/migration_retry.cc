@@ -110,9 +110,6 @@ void MigrationRetry::on_databases_changed() {
   if (client_.open != nullptr) {
     client_.open->note_move();
   }
-  if (client_.tracking != nullptr && client_.tracking->broadcasts) {
-    listen_to_sharded_databases(server_);
-  }
   if (parked_ > 0) {
     parked_timer_->arm(server_.executor.now());
   }

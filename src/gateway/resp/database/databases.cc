@@ -126,12 +126,6 @@ SelectedDatabase current_database(const ServerContext& server, const SelectedDat
           .partition = model::Partition::slots};
 }
 
-void listen_to_sharded_databases(ServerContext& server) {
-  if (server.moves.is_any_sharded()) {
-    static_cast<void>(server.tracking.may_cache_sharded_keys());
-  }
-}
-
 std::string missing_database(const ServerContext& server, const SelectedDatabase& database) {
   if (!database.is_sharded()) {
     return {};

@@ -23,10 +23,6 @@ using DatabaseChoice = std::expected<SelectedDatabase, std::string_view>;
 [[nodiscard]] SelectedDatabase current_database(const ServerContext& server,
                                                 const SelectedDatabase& chosen);
 
-// For a client that gets invalidations for keys that it has not read (BCAST). These include the
-// keys of databases 0 to 15, even if they are sharded.
-void listen_to_sharded_databases(ServerContext& server);
-
 // The database may exist although this node cannot select it yet.
 [[nodiscard]] bool is_transient(const DatabaseChoice& choice);
 

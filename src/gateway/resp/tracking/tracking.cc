@@ -64,6 +64,7 @@ bool Tracking::forget(std::uint64_t number, base::ByteView key) {
 }
 
 void Tracking::add_prefix(std::uint64_t number, base::ByteView prefix) {
+  wants_sharded_writes_ = true;  // also in keyspaces that are created later
   std::set<std::uint64_t>& readers = prefixes_[std::string(prefix)];
   if (readers.empty()) {
     ++lengths_[prefix.size()];
@@ -153,8 +154,8 @@ void Tracking::on_written_in_shard(model::KeyspaceId keyspace, std::optional<bas
                                    std::uint64_t writer) {
   if (key) {
     on_written(keyspace, *key, writer);
-  } else {
-    on_invalidations_missed();
+  } else if (caches_sharded_keys_ || !prefixes_.empty()) {
+    on_all_written();
   }
   if (peers_ != nullptr) {
     peers_->notify(keyspace, key, writer);

@@ -134,8 +134,8 @@ class Tracking {
   std::map<std::string, std::set<std::uint64_t>, std::less<>> prefixes_;
   std::map<std::size_t, std::size_t> lengths_;  // prefix length -> number of prefixes
   InvalidationPeers* peers_ = nullptr;
-  bool wants_sharded_writes_ = false;  // a client has read a sharded key
-  bool caches_sharded_keys_ = false;   // and may have cached it
+  bool wants_sharded_writes_ = false;  // a client has read a sharded key, or used BCAST
+  bool caches_sharded_keys_ = false;   // a client may have cached a sharded key that it read
 };
 
 }  // namespace ostraka::gateway::resp

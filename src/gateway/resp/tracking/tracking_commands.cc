@@ -2,7 +2,6 @@
 #include "gateway/resp/command/argument_cursor.h"
 #include "gateway/resp/command/errors.h"
 #include "gateway/resp/command/local.h"
-#include "gateway/resp/database/databases.h"
 #include "gateway/resp/tracking/tracking.h"
 
 #include <fmt/format.h>
@@ -129,7 +128,6 @@ void begin_tracking(LocalContext& context, Wanted& wanted) {
   for (const base::ByteView prefix : wanted.prefixes) {
     wanted.client.prefixes.emplace(prefix);
     tracking.add_prefix(wanted.client.number, prefix);
-    listen_to_sharded_databases(context.server);
   }
   tracking.add(wanted.client.number, *context.client.subscriber, wanted.client.no_loop);
   present = std::make_unique<TrackedClient>(std::move(wanted.client));

@@ -158,6 +158,22 @@ TEST_F(ChannelsTest, ANodeThatIsGoneHasNoListenersAndOneThatComesBackHasThemAgai
   EXPECT_TRUE(hears(*listener, "three"));
 }
 
+TEST_F(ChannelsTest, WithoutShardsALostFollowerCostsBroadcastClientsNoCache) {
+  start_three();
+  wait_for_version();
+  const std::size_t first = *leader();
+  const auto client = connect(first);
+  const auto writer = connect(first);
+  ask(*client, "HELLO 3");
+  ask(*client, "CLIENT TRACKING ON BCAST");
+  scheduler_.run_until(scheduler_.now() + Duration::seconds(3));
+  machines_[(first + 1) % 3]->crash();
+  scheduler_.run_until(scheduler_.now() + Duration::seconds(5));
+  ask(*writer, "SET key 1");
+  EXPECT_TRUE(hears(*client, "key"));
+  EXPECT_FALSE(client->received.contains("invalidate\r\n_"));
+}
+
 TEST_F(ChannelsTest, AfterAPartitionBothSidesRelearnSubscribers) {
   start_three();
   wait_for_version();

@@ -124,6 +124,32 @@ TEST_F(Resharding, ListenersHearOfClientsWritesOnly) {
   EXPECT_TRUE(run_until([this] { return clients_[1].received().contains("zebra"); }));
 }
 
+TEST_F(Resharding, BroadcastClientsHearOfPartitionsAndDroppedKeyspaces) {
+  create(R"("name":"p","database":18,"partition":"slots","shards":1)");
+  const std::size_t node = *leader();
+  const auto pass = [this] { scheduler_.run_until(scheduler_.now() + Duration::seconds(3)); };
+  // Whether a client that has read nothing is told that all keys are stale.
+  const auto invalidates = [&](const auto& event) {
+    const std::size_t client = connect(node);
+    say(client, "HELLO 3");
+    send(client, {"CLIENT TRACKING ON BCAST"});
+    pass();
+    pass();
+    const std::size_t before = clients_[client].received().size();
+    event();
+    pass();
+    return clients_[client].received().substr(before).contains("invalidate\r\n_");
+  };
+  EXPECT_FALSE(invalidates([] {}));
+  for (const std::string name : {"p", "o"}) {
+    EXPECT_TRUE(invalidates([&] { post(node, "keyspace/drop", R"({"name":")" + name + "\"}"); }))
+        << name;
+  }
+  create(R"("name":"q","database":19,"partition":"slots","shards":1)");
+  EXPECT_TRUE(invalidates(
+      [&] { fabric_.partition(machines_[node]->name, machines_[(node + 1) % 3]->name); }));
+}
+
 TEST_F(Resharding, CommandsThatAreTooLateForTheOldPlaceGoToTheNewOne) {
   const std::size_t late = (*leader() + 1) % 3;
   const std::size_t second = connect(late);
