@@ -118,6 +118,9 @@ class Pair:
             return "equal"
         if ours.kind == redis.kind and name in deviations.TYPE_ONLY and ours.kind != "-":
             return "equal"
+        if name == b"object|freq" and redis.raw.startswith(b"-ERR An LFU maxmemory policy"):
+            refusal = b"-ERR OBJECT FREQ is not supported"  # object-idletime
+            return "equal" if ours.raw.startswith(refusal) else "different"
         if name == b"hello" and {ours.kind, redis.kind} == {"%"}:
             return "equal"
         if name in deviations.TOLERANCE and ours.kind == redis.kind == ":":

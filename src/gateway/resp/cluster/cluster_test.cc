@@ -104,6 +104,16 @@ TEST_F(ClusterAddress, RefusesQueuedCommandsAtOnce) {
                      {"EXEC", "*2\r\n+OK\r\n:2\r\n"}});
 }
 
+TEST_F(ClusterAddress, NamesItselfAsTheReasonOfARefusal) {
+  play(*clients[0],
+       {{"FCALL f 1 foo",
+         "-ERR functions do not work on a Redis Cluster address: use EVAL, or the node's ordinary "
+         "Redis address\r\n"},
+        {"MULTI", kOk},
+        {"DBSIZE", "+QUEUED\r\n"},
+        {"EXEC", "-ERR 'dbsize' does not work inside MULTI on a Redis Cluster address\r\n"}});
+}
+
 TEST_F(ClusterAddress, HasOneDatabase) {
   play(*ordinary,
        {{"SELECT 18", kOk}, {"SET foo slots", kOk}, {"SELECT 0", kOk}, {"SET foo 0", kOk}});

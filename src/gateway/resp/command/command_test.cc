@@ -286,6 +286,9 @@ TEST_F(Commands, ObjectsAreDescribedByTheirValues) {
         {"OBJECT IDLETIME a", ":0\r\n"},
         {"OBJECT ENCODING x", kNil},
         {"OBJECT FREQ x", kNil},
+        {"OBJECT FREQ a",
+         "-ERR OBJECT FREQ is not supported, because access counts are not replicated: 'ostraka "
+         "shard list' names hot keys\r\n"},
         {"OBJECT NOPE a", "-ERR unknown subcommand 'NOPE'. Try OBJECT HELP.\r\n"},
         {"OBJECT ENCODING", "-ERR wrong number of arguments for 'object|encoding' command\r\n"},
         {"OBJECT", "-ERR wrong number of arguments for 'object' command\r\n"}});

@@ -189,9 +189,8 @@ bool write_of_presence(Render render, const ResultValue& value, RespWriter& repl
     reply.integer(0);
   } else {
     reply.error(
-        "ERR An LFU maxmemory policy is not selected, access frequency not tracked. Please note "
-        "that when switching between policies at runtime LRU and LFU data will take some time to "
-        "adjust.");
+        "ERR OBJECT FREQ is not supported, because access counts are not replicated: 'ostraka "
+        "shard list' names hot keys");
   }
   return true;
 }

@@ -19,8 +19,11 @@ constexpr std::string_view kDatabasesDiffer =
     "CROSSSLOT Only databases 0 to 15 can be combined in a transaction";
 
 // The error for a command whose single operation would have to cover every shard.
-std::string refuse_by_name(const CommandSpec& spec) {
-  return "ERR '" + std::string(spec.name) + "' works inside MULTI in databases 0 to 15 only";
+std::string refuse_by_name(const ServerContext& server, const CommandSpec& spec) {
+  return "ERR '" + std::string(spec.name) +
+         (server.options.cluster != nullptr
+              ? "' does not work inside MULTI on a Redis Cluster address"
+              : "' works inside MULTI in databases 0 to 15 only");
 }
 
 }  // namespace
@@ -103,7 +106,7 @@ std::string transaction_error(const ServerContext& server, const ClientState& cl
           (queued.id == CommandId::flushall && !server.options.serves_one_keyspace());
       const SelectedDatabase all = is_first_sixteen ? SelectedDatabase() : database;
       if (all.is_sharded()) {
-        return refuse_by_name(spec);
+        return refuse_by_name(server, spec);
       }
       together.add(all, {});
       continue;

@@ -233,7 +233,9 @@ std::string ScriptClient::key_access_error(const CommandSpec& spec, Arguments ar
     return {};  // the leader aborts a script that needs another shard
   }
   if (keys.first == 0) {
-    return "ERR '" + std::string(spec.name) + "' works in scripts in databases 0 to 15 only";
+    return "ERR '" + std::string(spec.name) +
+           (has_one_database_ ? "' does not work in scripts on a Redis Cluster address"
+                              : "' works in scripts in databases 0 to 15 only");
   }
   if (!step_->is_script) {
     return {};  // the connected node has checked the whole transaction

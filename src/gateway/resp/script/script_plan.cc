@@ -203,7 +203,10 @@ PlannedScript plan_call(const EncodeContext& context, CommandId id, Arguments ar
   }
   if (planned.step.is_function) {
     if (context.partition != model::Partition::unsharded && !spans_shards(context.server)) {
-      return refuse("ERR functions work in databases 0 to 15 only: use EVAL");
+      return refuse(context.server.options.cluster != nullptr
+                        ? "ERR functions do not work on a Redis Cluster address: use EVAL, or the "
+                          "node's ordinary Redis address"
+                        : "ERR functions work in databases 0 to 15 only: use EVAL");
     }
   } else if (!is_evalsha(id)) {
     context.scripts.put(digest, args[1]);
