@@ -1,11 +1,13 @@
 """The laboratory's exports: a site never overwrites existing files, and the README's picture
-matches the program's current output."""
+matches the program's current output. The list of protocols names each family once."""
 
 import pathlib
+import subprocess
 import sys
 import tempfile
 from xml.etree import ElementTree
 
+from harness import binary
 from start_test import expect_refusal, run
 
 FAILED, USAGE = 1, 2
@@ -46,7 +48,14 @@ def check_site(folder):
     expect_refusal([*export[:3], str(own / "notes.txt"), "two_generals"], FAILED, "Not a directory")
 
 
+def check_list():
+    listed = subprocess.run([binary(), "lab", "list"], capture_output=True, text=True, check=True)
+    families = [line for line in listed.stdout.splitlines() if line[:1].strip()]
+    assert "agreement" in families and len(set(families)) == len(families), families
+
+
 def main():
+    check_list()
     with tempfile.TemporaryDirectory(prefix="ostraka-lab-") as name:
         check_picture(pathlib.Path(name))
         check_site(pathlib.Path(name))

@@ -23,6 +23,7 @@
 #include <cstdio>
 #include <memory>
 #include <string>
+#include <string_view>
 #include <vector>
 
 namespace ostraka::cli {
@@ -42,18 +43,29 @@ const lab::Catalogue& catalogue() {
   return kAll;
 }
 
-void print_list() {
-  std::string_view family;
+void print_family(std::string_view family) {
   for (const lab::Entry& entry : catalogue().entries()) {
     const lab::Declaration& it = *entry.declaration;
     if (it.family != family) {
-      fmt::print("{}{}\n", family.empty() ? "" : "\n", it.family);
-      family = it.family;
+      continue;
     }
     fmt::print("  {:<22} {}\n", it.name, it.summary);
     for (const lab::Scenario& scenario : it.scenarios) {
       fmt::print("    {:<26} {:<15} {}\n", scenario.name, name_of(scenario.kind), scenario.title);
     }
+  }
+}
+
+void print_list() {
+  std::vector<std::string_view> families;  // in the order of their first protocols
+  for (const lab::Entry& entry : catalogue().entries()) {
+    if (std::ranges::find(families, entry.declaration->family) == families.end()) {
+      families.push_back(entry.declaration->family);
+    }
+  }
+  for (const std::string_view family : families) {
+    fmt::print("{}{}\n", family == families.front() ? "" : "\n", family);
+    print_family(family);
   }
 }
 
