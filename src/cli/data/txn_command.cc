@@ -107,7 +107,7 @@ class TxnCommand final : public Command {
         });
     app->add_flag("--locking", is_locking_,
                   "Use pessimistic locking: wait for each key instead of failing at commit; locks "
-                  "expire after 3 s without a command")
+                  "expire after about 4 s without a command")
         ->excludes("--snapshot", "--at");
     app->footer(kTxnHelp);
     return app;
