@@ -10,6 +10,7 @@ from etcd_backup_test import (LEASE, check_history_is_compacted, check_leases, c
                               refusal)
 from etcd_client import Etcdctl
 from etcd_servers import EtcdCluster, RealEtcd, snapshot_tool
+from etcd_snapshot_file import download
 from harness import wait_until
 from program import FAILED, USAGE, begin, end
 
@@ -41,6 +42,7 @@ def check_way_back(cluster, gateway, file):
         gateway.put(b"/large/%d" % number, os.urandom(70_000))
     gateway.call("kv/deleterange", key=b"/k/7")
     keys, revision = contents(gateway), gateway.revision()
+    assert download(gateway) == (revision, keys)
     leader = cluster.etcd_leader()
     leader.kill()
     cluster.etcdctl(nodes=cluster.running()[:1])("snapshot", "save", file)
@@ -61,6 +63,20 @@ def check_way_back(cluster, gateway, file):
         etcd.etcdctl()("defrag")
     with RealEtcd(snapshot=f"{file}.again") as etcd, etcd.gateway() as restored:
         assert contents(restored) == keys
+
+
+def check_snapshot_without_a_quorum(cluster):
+    survivor, *others = cluster.nodes
+    with cluster.gateway(survivor) as gateway:
+        keys = contents(gateway)
+        wait_until(lambda: gateway.call("maintenance/hashkv", revision=0)["hash_revision"]
+                   == str(gateway.revision()), "the survivor's replica has every write")
+        for node in others:
+            node.kill()
+        wait_until(lambda: "errors" in gateway.call("maintenance/status"), "it has no leader")
+        assert download(gateway)[1] == keys
+    for node in others:
+        node.start()
 
 
 def set_password_by_certificate(etcd, folder):
@@ -144,6 +160,8 @@ def main():
         file = f"{cluster.folder}/snapshot.db"
         with cluster.gateway() as gateway:
             check_way_back(cluster, gateway, file)
+        cluster.wait_until_served()
+        check_snapshot_without_a_quorum(cluster)
         cluster.wait_until_served()
         with cluster.gateway() as gateway:
             check_way_back_with_users(cluster, gateway, file)

@@ -10,6 +10,7 @@ import itertools
 import time
 
 from etcd_client import EtcdError, Gateway
+from etcd_snapshot_file import download
 from nemesis_cluster import LEAVING, MEMBER, REMOVED, Violation
 
 PAUSE = 0.05  # seconds between a client's requests, to leave CPU for the servers
@@ -112,7 +113,8 @@ class EtcdWorkload:
     def run_client(self, rng, ending):
         while not ending.wait(PAUSE):
             with self.any_gateway(rng) as gateway:
-                for step in rng.choices([self.write, self.read, self.compact], [6, 3, 1], k=10):
+                for step in rng.choices([self.write, self.read, self.compact, self.snapshot],
+                                        [18, 9, 3, 1], k=10):
                     step(rng, gateway)
                     ending.wait(PAUSE)
 
@@ -136,6 +138,11 @@ class EtcdWorkload:
         response = gateway.call("kv/range", **ALL_KEYS)
         self.reads.append(Read(response["header"]["revision"], floor, response.get("kvs", [])))
         self.highest = max(self.highest, response["header"]["revision"])
+
+    def snapshot(self, _rng, gateway):
+        """A node without a leader may send an old state."""
+        revision, kvs = download(gateway)
+        self.reads.append(Read(revision, 0, kvs))
 
     def compact(self, _rng, gateway):
         """Compacts as far as the slower watcher allows: at the revision that it needs next."""
@@ -172,8 +179,8 @@ class EtcdWorkload:
         self.through(members[0], lambda gateway: gateway.get(b"abandoned") is not None,
                      "expires a lease that is not renewed")
         for node in members:
-            self.through(node, lambda gateway: self.write(rng, gateway) or self.read(rng, gateway),
-                         "is writable")
+            self.through(node, lambda gateway: self.snapshot(rng, gateway) or self.write(rng, gateway)
+                         or self.read(rng, gateway), "is writable")
         for watcher in self.watchers:
             self.through(rng.choice(members), lambda gateway, w=watcher: self.catch_up(w, gateway),
                          "delivers every event")

@@ -1,6 +1,7 @@
 """Two clusters go through `standby follow`, switchovers, a promotion and a failback under load, and
 through an automatic failover in synchronous mode."""
 
+import contextlib
 import json
 import sys
 
@@ -8,6 +9,7 @@ import redis_py  # first, because it may restart the test with another Python
 from backups import ask, create_keyspace, running, wait_for_backups
 from etcd_client import EtcdError
 from etcd_servers import EtcdCluster
+from etcd_snapshot_file import download
 from harness import RedisError, free_ports, wait_until
 from program import FAILED, UNREACHABLE, USAGE, run, tool
 from standby_bank import ORDERS, Bank
@@ -96,6 +98,11 @@ def check_wrong_input(primary, standby):
 
 def check_import_is_refused(primary, standby):
     source = primary.nodes[0]
+
+    def snapshot_has_copy():
+        with contextlib.suppress(OSError, EtcdError), standby.gateway() as gateway:
+            return b"/copied" in [kv["key"] for kv in download(gateway)[1]]
+    wait_until(snapshot_has_copy, "the standby serves a snapshot of its copy")
     for words in ((f"redis://127.0.0.1:{source.redis}", "--replace"), ("--finish",),
                   (f"etcd://127.0.0.1:{source.etcd}",)):
         done = run("import", *words, "--endpoint", addresses(standby))

@@ -227,7 +227,7 @@ class Draw {
     // The other workloads allow for shards with history only if `backs_up_` is set.
     line(
         "workload etcd clients=2 watchers=2 leases={} think_ms=300 slack_ms=500 database={} "
-        "backup_ms=3000 backup_meta={:d}",
+        "snapshot_ms=3000 backup_ms=3000 backup_meta={:d}",
         one_of({0, 1, 2}), database, backs_up_);
   }
 

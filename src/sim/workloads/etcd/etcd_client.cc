@@ -33,6 +33,15 @@ void EtcdClient::call(std::string path, std::string request, Connection::OnRespo
            }});
 }
 
+void EtcdClient::download(std::string path, Connection::OnMessage on_message,
+                          Connection::OnEnd on_end) {
+  add({.path = std::move(path),
+       .request = {},
+       .is_unary = true,
+       .on_message = std::move(on_message),
+       .on_end = std::move(on_end)});
+}
+
 EtcdClient::CallId EtcdClient::open(std::string path, std::string request,
                                     Connection::OnMessage on_message, Connection::OnEnd on_end) {
   return add({.path = std::move(path),

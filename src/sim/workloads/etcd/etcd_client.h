@@ -26,6 +26,8 @@ class EtcdClient {
 
   // Sends one request, and calls `on_response` once, with the first response.
   void call(std::string path, std::string request, Connection::OnResponse on_response);
+  // The same for a call with several responses.
+  void download(std::string path, Connection::OnMessage on_message, Connection::OnEnd on_end);
   // Starts a stream with its first request. It has no deadline.
   CallId open(std::string path, std::string request, Connection::OnMessage on_message,
               Connection::OnEnd on_end);

@@ -1,6 +1,8 @@
 #include "sim/workloads/etcd/etcd_workload.h"
 
+#include "codec/etcd/cluster_messages.h"
 #include "codec/etcd/error.h"
+#include "codec/etcd/snapshot/snapshot_reader.h"
 
 #include <algorithm>
 #include <utility>
@@ -82,6 +84,7 @@ EtcdWorkload::EtcdWorkload(World& world, Parameters& parameters)
       think_ms_max_(take_number(parameters, "think_ms", 100)),
       value_bytes_(take_number(parameters, "value_bytes", 0)),
       compact_ms_(take_number(parameters, "compact_ms", 2000)),
+      snapshot_ms_(take_number(parameters, "snapshot_ms", 0)),
       tolerances_{
           .lease_slack = base::Duration::milliseconds(take_number(parameters, "slack_ms", 5)),
           .watch_delay = base::Duration::milliseconds(take_number(parameters, "delay_ms", 0))},
@@ -122,6 +125,9 @@ void EtcdWorkload::start() {
   }
   if (compact_ms_ != 0) {
     compact(compactor_);
+  }
+  if (snapshot_ms_ != 0) {
+    save_snapshot(compactor_);
   }
   if (backups_ != nullptr) {
     backups_->start();
@@ -258,6 +264,57 @@ void EtcdWorkload::compact(EtcdClient& client) {
            compact(client);
          });
   });
+}
+
+void EtcdWorkload::save_snapshot(EtcdClient& client) {
+  after(client, 2 * snapshot_ms_, [this, &client] {
+    const auto file = std::make_shared<std::string>();
+    ++open_;
+    client.download(
+        "/etcdserverpb.Maintenance/Snapshot",
+        [file](base::ByteView part) {
+          *file += etcd::decode<etcd::SnapshotResponse>(part).value().blob;
+        },
+        [this, &client, file](const gateway::grpc::Status& status) {
+          --open_;
+          if (status.code == Code::ok) {
+            record_snapshot(*file);
+          } else if (status.code == Code::internal) {
+            world_.fail("I-E4: a snapshot failed: " + status.message);
+          }
+          save_snapshot(client);
+        });
+  });
+}
+
+// A snapshot must equal a read of all keys at its revision. Without a leader, that may be old.
+void EtcdWorkload::record_snapshot(base::ByteView file) {
+  const auto snapshot = etcd::SnapshotReader::open(file);
+  if (!snapshot.has_value()) {
+    world_.fail("I-E4: a snapshot is damaged: " + snapshot.error().context);
+    return;
+  }
+  const std::int64_t revision = snapshot->revision() - 1;
+  EtcdOperation read{.key = kEtcdKeysBegin,
+                     .end = kEtcdKeysEnd,
+                     .outcome = Outcome::ok,
+                     .returned = world_.now(),
+                     .header_revision = revision};
+  const base::Status listed = snapshot->for_each_key([&](etcd::KeyValue kv) -> base::Status {
+    if (kv.lease != 0 && !snapshot->leases().contains(kv.lease)) {
+      return base::fail(base::ErrorCode::not_found, "the lease of key " + kv.key);
+    }
+    if (kv.key >= read.key && kv.key < read.end) {
+      read.kvs.push_back(std::move(kv));
+    }
+    return {};
+  });
+  if (!listed.has_value()) {
+    world_.fail("I-E4: a snapshot lacks " + listed.error().context);
+  }
+  std::ranges::sort(read.kvs, {}, &etcd::KeyValue::key);
+  history_.operations.push_back(std::move(read));
+  world_.mark("etcd_snapshot_saved");
 }
 
 void EtcdWorkload::grant(EtcdClient& client) {

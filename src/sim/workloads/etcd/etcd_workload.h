@@ -1,5 +1,5 @@
 // Clients of an etcd keyspace: they read and write keys, watch them, compact the history, renew
-// leases until they abandon them, and take backups. etcd_history.h has the checks.
+// leases until they abandon them, and take backups and snapshots. etcd_history.h has the checks.
 //
 // Threads: one. Ownership: the world outlives it.
 #pragma once
@@ -41,6 +41,8 @@ class EtcdWorkload final : public ClientWorkload {
   [[nodiscard]] std::string unique_value();
 
   void compact(EtcdClient& client);
+  void save_snapshot(EtcdClient& client);
+  void record_snapshot(base::ByteView file);
   void grant(EtcdClient& client);
   void renew(EtcdClient& client, std::int64_t id);
   void read_last(int attempts);
@@ -49,11 +51,12 @@ class EtcdWorkload final : public ClientWorkload {
   std::int64_t think_ms_max_;
   std::int64_t value_bytes_;
   std::int64_t compact_ms_;
+  std::int64_t snapshot_ms_;
   EtcdTolerances tolerances_;
   EtcdHistory history_;
   std::vector<std::unique_ptr<EtcdClient>> key_clients_;
   std::vector<std::unique_ptr<EtcdClient>> lease_clients_;
-  EtcdClient compactor_;
+  EtcdClient compactor_;                                // also saves the snapshots
   std::unique_ptr<EtcdBackupClient> backups_;           // null: none
   std::vector<std::unique_ptr<EtcdWatcher>> watchers_;  // the first is the auditor
   std::map<std::string, std::int64_t> mod_revisions_;   // as last seen, for compares
