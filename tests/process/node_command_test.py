@@ -7,8 +7,9 @@ import pty
 import subprocess
 import sys
 
-from backups import wait_for_backups
+from backups import create_keyspace, wait_for_backups
 from harness import Cluster, binary, wait_until
+from program import tool
 from shards_test import ostraka
 
 
@@ -96,6 +97,42 @@ def check_removal_without_a_spare():
         assert row_of(leader, lost.name) == {}
 
 
+def check_two_replicas_without_a_spare():
+    with Cluster(3) as cluster:
+        cluster.start_all()
+        wait_for_backups(cluster)
+        leader = cluster.wait_for_leader()
+        spare, lost = (node for node in cluster.nodes if node is not leader)
+        ostraka(leader, "keyspace", "create", "audit", "--db", "21", "--shards", "2",
+                "--replication", "primary-backup", "--mode", "availability")
+        ostraka(leader, "node", "drain", spare.name)
+        assert "no other node can take" in ostraka(leader, "node", "drain", lost.name, code=1)
+        problem = "audit: 2 replicas are wanted, there is 1 node for them"
+        shown = wait_until(lambda: f"Keyspace {problem}" in (out := ostraka(leader, "status"))
+                           and out, "status has the finding")
+        assert shown.count(problem) == 1, shown
+        # A shard that has fewer replicas than it should keeps them too.
+        ostraka(leader, "keyspace", "alter", "audit", "--replicas", "3")
+        assert "no other node can take" in ostraka(leader, "node", "drain", lost.name, code=1)
+        lost.kill()
+        wait_until(lambda: tool(leader, "node", "remove", lost.name).returncode == 0,
+                   "the shards continue without the node, and it is removed")
+        assert row_of(leader, lost.name) == {}
+
+
+def check_log_only_replicas_move_within_their_zone():
+    with Cluster(4) as cluster:
+        cluster.start_all()
+        wait_for_backups(cluster)
+        leader = cluster.wait_for_leader()
+        for node, zone in zip(cluster.nodes, "abww"):
+            ostraka(leader, "node", "label", node.name, f"zone={zone}")
+        create_keyspace(cluster, "orders", 17, "--shards", 2, "--zone-replicas", "a=1,b=1",
+                        "--log-replicas", "w=1")
+        assert "replicas left on n3: 0" in ostraka(leader, "node", "drain", "n3")
+        assert "no other node can take" in ostraka(leader, "node", "drain", "n4", code=1)
+
+
 def main():
     with Cluster(3, flags=("--dead-after", "3")) as cluster:
         cluster.start_all()
@@ -103,6 +140,8 @@ def main():
         check_labels(cluster.nodes[0])
         check_removal(cluster)
     check_removal_without_a_spare()
+    check_two_replicas_without_a_spare()
+    check_log_only_replicas_move_within_their_zone()
 
 
 if __name__ == "__main__":

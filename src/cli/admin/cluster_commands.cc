@@ -90,7 +90,8 @@ class StatusCommand final : public Command {
   // The health report needs a login, and a node of this release.
   void show(Json status, const Answer& health) const {
     const Json placement = placement_of(status);
-    const std::string summary = placement_summary(placement);
+    const std::string summary = placement_summary(
+        placement, health.code == kExitOk ? health.json.value("findings", Json()) : Json());
     const Json sites = sites_of(status);
     if (endpoint_.json) {
       if (!site_lines(sites).empty()) {

@@ -156,7 +156,7 @@ class NodeCommand final : public Command {
     } else {
       print_table(flat(nodes), {"name", "copies", "leads", "operations", "draining", "labels",
                                 "role", "reachable", "address"});
-      fmt::print("{}", placement_summary(answer));
+      fmt::print("{}", placement_summary(answer, /*findings=*/Json::array()));
     }
     return kExitOk;
   }

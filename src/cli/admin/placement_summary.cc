@@ -4,12 +4,14 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <cstdint>
 #include <utility>
 
 namespace ostraka::cli {
 
-std::string placement_summary(const nlohmann::ordered_json& answer) {
+std::string placement_summary(const nlohmann::ordered_json& answer,
+                              const nlohmann::ordered_json& findings) {
   const auto number = [&answer](const char* key) {
     const auto at = answer.find(key);
     return at != answer.end() && at->is_number_unsigned() ? at->get<std::uint64_t>() : 0;
@@ -31,7 +33,11 @@ std::string placement_summary(const nlohmann::ordered_json& answer) {
                         cell(*uneven, "copies"), cell(*uneven, "leaders"), cell(*uneven, "load"));
   }
   for (const auto& lack : answer.value("shortcomings", nlohmann::ordered_json::array())) {
-    text += "\n" + (lack.is_string() ? lack.get<std::string>() : lack.dump());
+    const std::string line = lack.is_string() ? lack.get<std::string>() : lack.dump();
+    const auto has_line = [&line](const nlohmann::ordered_json& finding) {
+      return cell(finding, "summary").contains(line);
+    };
+    text += std::ranges::any_of(findings, has_line) ? "" : "\n" + line;
   }
   return text + "\n";
 }

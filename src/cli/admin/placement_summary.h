@@ -7,8 +7,10 @@
 
 namespace ostraka::cli {
 
-// The lines for `status`; empty if there are no keyspaces.
-[[nodiscard]] std::string placement_summary(const nlohmann::ordered_json& answer);
+// The lines for `status`; empty if there are no keyspaces. Problems that are among the health
+// `findings` are omitted.
+[[nodiscard]] std::string placement_summary(const nlohmann::ordered_json& answer,
+                                            const nlohmann::ordered_json& findings);
 
 // Explains why replicas remain on a draining node, and what to do. `node` is its row in the reply.
 [[nodiscard]] std::string why_replicas_stay(const nlohmann::ordered_json& node);

@@ -8,10 +8,12 @@ namespace ostraka::cli {
 namespace {
 
 TEST(PlacementSummary, CountsWhatIsWrongOrUnderWay) {
-  EXPECT_EQ(placement_summary(nlohmann::ordered_json::parse(
-                R"({"shards":9,"without_leader":0,"under_replicated":3,"copying":2,)"
-                R"("shortcomings":["orders: something"]})")),
-            "shards: 9, 3 under-replicated, 2 adding replicas\norders: something\n");
+  EXPECT_EQ(
+      placement_summary(nlohmann::ordered_json::parse(
+                            R"({"shards":9,"without_leader":0,"under_replicated":3,"copying":2,)"
+                            R"("shortcomings":["orders: something"]})"),
+                        {}),
+      "shards: 9, 3 under-replicated, 2 adding replicas\norders: something\n");
 }
 
 TEST(PlacementSummary, ExplainsWhyReplicasOfADrainedNodeStay) {

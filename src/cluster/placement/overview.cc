@@ -99,10 +99,9 @@ void add_shared(const ClusterInfo& cluster_info, Cluster& cluster, const Policy&
       continue;
     }
     NodeLoads voters = voting_places(shard, cluster);
-    // The number of voters is even while one replaces another, often in the same zone.
-    const bool is_changing = voters.size() % 2 == 0 && voters.size() != policy.voters;
     std::erase_if(voters, [](const NodeLoad* place) { return place->node->declared_dead; });
-    if (!is_changing && share(voters, label)) {
+    // A voter is often replaced by one in the same zone.
+    if (share(voters, label) && !is_changing_voters(shard, cluster_info)) {
       shards.push_back(std::to_string(shard.id.value()));
     }
   }
@@ -182,6 +181,15 @@ ShardCondition condition_of(const ShardInfo& shard, Cluster& cluster) {
 
 }  // namespace
 
+bool is_changing_voters(const ShardInfo& shard, const ClusterInfo& cluster_info) {
+  const auto keyspace =
+      std::ranges::find(cluster_info.keyspaces, shard.keyspace, &model::KeyspaceRecord::id);
+  const auto voters =
+      static_cast<std::size_t>(std::ranges::count(shard.replicas, true, &ReplicaInfo::voter));
+  return keyspace != cluster_info.keyspaces.end() &&
+         (voters > model::voter_count_of(*keyspace) || voters != voters_of(voters, *keyspace));
+}
+
 SpareCapacity spare_capacity_for(const ShardInfo& shard, std::size_t replicas,
                                  const ClusterInfo& cluster_info) {
   SpareCapacity room;
@@ -207,6 +215,23 @@ SpareCapacity spare_capacity_for(const ShardInfo& shard, std::size_t replicas,
     }
   }
   return replicas == 0 ? SpareCapacity{.is_there = true, .too_full = {}} : room;
+}
+
+bool has_spare_in_log_zone(const ShardInfo& shard, model::NodeId node,
+                           const ClusterInfo& cluster_info) {
+  const auto keyspace =
+      std::ranges::find(cluster_info.keyspaces, shard.keyspace, &model::KeyspaceRecord::id);
+  if (keyspace == cluster_info.keyspaces.end() || !has_log_zones(*keyspace)) {
+    return false;
+  }
+  const auto own = std::ranges::find(cluster_info.nodes, node, &NodeInfo::id);
+  const std::string zone = own == cluster_info.nodes.end() ? "" : model::zone_in(own->labels);
+  return is_log_zone(*keyspace, zone) &&
+         std::ranges::any_of(cluster_info.nodes, [&](const NodeInfo& other) {
+           const auto copy = std::ranges::find(shard.replicas, other.id, &ReplicaInfo::node);
+           return other.keeps_logs() && model::zone_in(other.labels) == zone &&
+                  (copy == shard.replicas.end() || !copy->voter);
+         });
 }
 
 std::string too_full_text(const std::vector<model::NodeId>& nodes, const NodeNames& names) {
@@ -254,7 +279,9 @@ std::vector<PlacementProblem> placement_problems(const ClusterInfo& cluster_info
     if (policy.staying < policy.voters) {
       all.push_back({Shortage::nodes, keyspace.id,
                      keyspace.name + ": " + many(policy.voters, "replica") +
-                         " are wanted, there are " + many(policy.staying, "node") + " for them"});
+                         (policy.voters == 1 ? " is" : " are") + " wanted, there " +
+                         (policy.staying == 1 ? "is " : "are ") + many(policy.staying, "node") +
+                         (policy.voters == 1 ? " for it" : " for them")});
     }
     add_small_zones(cluster, keyspace, all);
     if (!keyspace.log_replicas.empty()) {

@@ -64,6 +64,10 @@ using NodeNames = std::function<std::string(model::NodeId)>;
 [[nodiscard]] std::vector<PlacementProblem> placement_problems(const ClusterInfo& cluster_info,
                                                                const NodeNames& names = {});
 
+// Whether the shard has a number of voters that it will not keep: one is replacing another, or the
+// replication factor was lowered.
+[[nodiscard]] bool is_changing_voters(const ShardInfo& shard, const ClusterInfo& cluster_info);
+
 // Whether the remaining nodes that do not vote in a shard can take `replicas` more of its replicas.
 struct SpareCapacity {
   bool is_there = false;
@@ -72,6 +76,10 @@ struct SpareCapacity {
 
 [[nodiscard]] SpareCapacity spare_capacity_for(const ShardInfo& shard, std::size_t replicas,
                                                const ClusterInfo& cluster_info);
+
+// Whether `node` is in a zone for log-only replicas, and another node there can take its replica.
+[[nodiscard]] bool has_spare_in_log_zone(const ShardInfo& shard, model::NodeId node,
+                                         const ClusterInfo& cluster_info);
 
 // Names the nodes whose disks are too full for another replica. Requires at least one node.
 [[nodiscard]] std::string too_full_text(const std::vector<model::NodeId>& nodes,

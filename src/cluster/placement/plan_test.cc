@@ -317,6 +317,27 @@ TEST(Plan, OfManyShardsOnOneHostTheFirstAreNamed) {
       "orders: shards 2, 3, 4, 5, 6, 7, 8, 9 and 22 more have two replicas with the same host");
 }
 
+TEST(Plan, VotersAreChangingOnlyIfTheShardCannotKeepTheirNumber) {
+  const auto changing_counts = [](model::ReplicationKind kind, std::uint8_t replicas) {
+    ClusterInfo cluster_info;
+    cluster_info.keyspaces.push_back(orders(replicas));
+    cluster_info.keyspaces.front().replication.kind = kind;
+    ShardInfo shard;
+    shard.keyspace = testing::kOrders;
+    shard.replicas.push_back({.node = model::NodeId(9), .voter = false});
+    std::string counts;
+    for (std::uint32_t voters = 1; voters <= 6; ++voters) {
+      shard.replicas.push_back({.node = model::NodeId(voters)});
+      counts += is_changing_voters(shard, cluster_info) ? std::to_string(voters) : "";
+    }
+    return counts;
+  };
+  EXPECT_EQ(changing_counts(model::ReplicationKind::consensus, 3), "2456");
+  EXPECT_EQ(changing_counts(model::ReplicationKind::consensus, 5), "246");
+  EXPECT_EQ(changing_counts(model::ReplicationKind::primary_backup, 2), "3456");
+  EXPECT_EQ(changing_counts(model::ReplicationKind::chain, 4), "56");
+}
+
 TEST(Plan, APlannerThatRemovesFirstIsCaught) {
   PlacementSimulator cluster(new_cluster(5, 30, orders(3)), kSpeed);
   lose(cluster, 2);

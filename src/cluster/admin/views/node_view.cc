@@ -42,11 +42,10 @@ std::map<model::NodeId, NodeTotals> holdings_of(const model::Directory& director
     ++all[shard.leader].leads;
     all[shard.leader].operations += shard.reads + shard.writes;
     const placement::SpareCapacity room = placement::spare_capacity_for(shard, 1, cluster_info);
-    // The number of voters is even while one replica replaces another.
-    const bool is_changing =
-        std::ranges::count(shard.replicas, true, &placement::ReplicaInfo::voter) % 2 == 0;
+    const bool is_changing = placement::is_changing_voters(shard, cluster_info);
     for (const placement::ReplicaInfo& copy : shard.replicas) {
-      if (copy.voter && !room.is_there && !is_changing) {
+      if (copy.voter && !room.is_there && !is_changing &&
+          !placement::has_spare_in_log_zone(shard, copy.node, cluster_info)) {
         ++all[copy.node].irreplaceable;
         all[copy.node].too_full.insert(room.too_full.begin(), room.too_full.end());
       }
