@@ -56,6 +56,9 @@ def check_clients_and_faults():
         assert (shown(node)["replication"], len(shown(node)["shards"])) == ("chain", 4)
 
         alter(node, "--replication", "consensus", "--copy-rate", "10KB", "--no-wait", "--yes")
+        refused = tool(node, "keyspace", "alter", "orders", "--maxmemory", "1gb")
+        assert refused.returncode == FAILED and "being resharded" in refused.stderr, refused
+        assert "queue" not in refused.stderr, refused
         assert "is sharded by slots" in alter(node, "--cancel")
         assert shown(node)["replication"] == "chain"
 
@@ -132,7 +135,41 @@ def check_replacement(folder):
             empty(other.nodes[0], ORDERS)
 
 
+def check_settings_of_the_former_kind():
+    with running(3) as cluster:
+        node = cluster.nodes[0]
+        for each, zone in zip(cluster.nodes, "abw"):
+            order(node, "node", "label", each.name, f"zone={zone}")
+        create_keyspace(cluster, "orders", ORDERS, "--shards", 1, "--split-tags", "--engine",
+                        "raft", "--zone-replicas", "a=1,b=1", "--log-replicas", "w=1")
+        fill(node, 1)
+        assert "weaker: " in alter(node, "--replication", "chain", "--dry-run")
+        for _ in range(2):
+            alter(node, "--replication", "chain", "--log-replicas", "", "--yes")
+        now = shown(node)
+        assert (now["replication"], now["zone_replicas"]) == ("chain", {"a": 1, "b": 1}), now
+        assert not now.keys() & {"log_replicas", "split_tags", "engine"}, now
+        assert ask(node, ORDERS, ("DBSIZE",)) == [500]
+
+
+def check_refusals_and_help():
+    with running(1) as cluster:
+        node = cluster.nodes[0]
+        create_keyspace(cluster, "sessions", ORDERS)
+        example = next(line.split()[1:] for line in order(node, "keyspace", "alter", "--help")
+                       .splitlines() if "--replication chain" in line)
+        order(node, *example, "--dry-run")
+        order(node, "keyspace", "create", "config", "--api", "etcd")
+        for words, said in ((("alter", "config", "--engine", "zab"), "no change that needs a copy"),
+                            (("alter", "config", "--replication", "chain"), "to or from it"),
+                            (("replace", "sessions", "--with", "config"), "cannot replace")):
+            refused = tool(node, "keyspace", *words)
+            assert refused.returncode == FAILED and said in refused.stderr, refused
+
+
 def main():
+    check_settings_of_the_former_kind()
+    check_refusals_and_help()
     check_clients_and_faults()
     with tempfile.TemporaryDirectory() as top:
         check_restores_before_the_change(top)

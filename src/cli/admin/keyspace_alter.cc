@@ -224,7 +224,7 @@ void KeyspaceChanges::declare_alter() {
       "  ostraka keyspace alter orders --changes 24h\n"
       "  ostraka keyspace alter 1 --maxmemory 2gb --maxmemory-policy allkeys-lru\n"
       "  ostraka keyspace alter orders --storage shared --store cold --dry-run\n"
-      "  ostraka keyspace alter orders --replication chain --shards 64\n"
+      "  ostraka keyspace alter sessions --replication chain --shards 64\n"
       "  ostraka keyspace alter 0 --partition range\n"
       "  ostraka keyspace alter 0 --partition whole");
 }

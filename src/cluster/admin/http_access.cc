@@ -238,8 +238,11 @@ void respond_error(Responder& responder, int status, const std::string& code,
 }
 
 void respond_error(Responder& responder, const base::Error& error) {
+  // The general text of `busy` names a full queue, which is only one of its causes.
+  const bool has_own_reason = error.code == base::ErrorCode::busy && !error.context.empty();
   respond_error(responder, codec::http_status_of(error.code),
-                std::string(base::name_of(error.code)), error.to_string());
+                std::string(base::name_of(error.code)),
+                has_own_reason ? error.context : error.to_string());
 }
 
 bool HttpAccess::requires_login() const { return needs_credentials(parts_); }

@@ -31,11 +31,16 @@ const char* fixed_kind_of(const model::KeyspaceRecord& keyspace) {
   return model::descriptor_of(keyspace.replication).has_shards ? nullptr : "a leaderless";
 }
 
-std::unexpected<base::Error> refuse_kind(const std::string& kind) {
+constexpr const char* kNoChangeOfKind = "a keyspace cannot change to or from it";
+
+std::unexpected<base::Error> refuse_kind(const std::string& kind, const char* consequence) {
   return invalid_field(fmt::format(
-      "{} keyspace stores its keys differently, so a keyspace cannot change to or from it: create "
-      "another keyspace and copy the keys",
-      kind));
+      "{} keyspace stores its keys differently, so {}: create another keyspace and copy the keys",
+      kind, consequence));
+}
+
+bool changes(const char* field, const Json& settings, const Json& fields) {
+  return fields.contains(field) && fields[field] != settings.value(field, Json());
 }
 
 std::vector<std::string> split_points_of(const model::Directory& directory,
@@ -54,12 +59,20 @@ std::vector<std::string> split_points_of(const model::Directory& directory,
 Json inherited_fields(const model::KeyspaceRecord& source, const Json& fields) {
   Json inherited = keyspace_settings::view_of(source);
   const auto omit_if_changed = [&](const char* field, std::initializer_list<const char*> others) {
-    if (fields.contains(field) && fields[field] != inherited.value(field, Json())) {
+    if (changes(field, inherited, fields)) {
       std::ranges::for_each(others, [&inherited](const char* other) { inherited.erase(other); });
     }
   };
-  omit_if_changed("replication",
-                  {"engine", "mode", "sync", "alone_after_ms", "split_bytes", "split_ops"});
+  if (changes("replication", inherited, fields)) {
+    using keyspace_settings::Kinds;
+    for (const keyspace_settings::Setting& setting : keyspace_settings::table()) {
+      if (setting.kinds != Kinds::all && setting.kinds != Kinds::sharded) {
+        inherited.erase(setting.field);
+      }
+    }
+  }
+  // Only consensus splits shards. Shared storage stays, because the data may not fit on the nodes.
+  omit_if_changed("replication", {"split_bytes", "split_ops", "split_tags"});
   omit_if_changed("mode", {"sync", "alone_after_ms"});
   omit_if_changed("storage", {"store"});
   omit_if_changed("zone_replicas", {"replicas"});
@@ -94,7 +107,7 @@ bool names_shards(const Json& fields) {
 base::Status check_may_migrate(const model::Directory& directory,
                                const model::KeyspaceRecord& keyspace) {
   if (const char* const kind = fixed_kind_of(keyspace)) {
-    return refuse_kind(kind);
+    return refuse_kind(kind, "it cannot replace a keyspace or be replaced");
   }
   if (may_lose_writes(keyspace, directory.shards)) {
     return invalid_field(
@@ -108,11 +121,13 @@ base::Result<KeyspaceDefinition> define_target(const model::Directory& directory
                                                const model::KeyspaceRecord& source,
                                                const Json& fields) {
   if (const char* const kind = fixed_kind_of(source)) {
-    return refuse_kind(kind);
+    return refuse_kind(kind, changes("replication", keyspace_settings::view_of(source), fields)
+                                 ? kNoChangeOfKind
+                                 : "it takes no change that needs a copy");
   }
   if (const Json kind = fields.value("replication", Json());
       kind == "leaderless" || kind == "multi-leader") {
-    return refuse_kind("a " + kind.get<std::string>());
+    return refuse_kind("a " + kind.get<std::string>(), kNoChangeOfKind);
   }
   for (const auto& [field, value] : fields.items()) {
     const keyspace_settings::Setting* const setting = keyspace_settings::find(field);

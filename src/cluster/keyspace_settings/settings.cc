@@ -60,6 +60,12 @@ bool applies(const Setting& setting, const Record& record) {
   return mismatch(setting.kinds, record).empty();
 }
 
+// Every kind of keyspace can do without log-only replicas.
+bool asks_for_none(const Setting& setting, const Json& value) {
+  return setting.flag.argument.type == Argument::Type::count_or_zone_counts &&
+         (value == 0 || value == Json::object());
+}
+
 void add_if_shown(const Setting& setting, const Record& record, Json& fields) {
   const Shown shown = setting.value.shown;
   if (shown == Shown::always || (shown == Shown::if_applicable && applies(setting, record)) ||
@@ -114,7 +120,8 @@ base::Status check_alterable(const Json& fields, const Record& record) {
 
 base::Status check_applicable(const Json& fields, const Record& record) {
   for (const Setting& setting : table()) {
-    if (fields.contains(setting.field) && !applies(setting, record)) {
+    if (fields.contains(setting.field) && !applies(setting, record) &&
+        !asks_for_none(setting, fields[setting.field])) {
       return invalid_field(fmt::format("'{}' {}", setting.field, mismatch(setting.kinds, record)));
     }
   }

@@ -172,7 +172,8 @@ Strength strength_of(const model::KeyspaceRecord& keyspace) {
     case model::ReplicationKind::consensus:
       break;
   }
-  return {.copies = replicas / 2 + 1, .least_copies = replicas / 2 + 1};
+  const int majority = static_cast<int>(model::voter_count_of(keyspace)) / 2 + 1;
+  return {.copies = majority, .least_copies = majority};
 }
 
 }  // namespace
