@@ -4,9 +4,10 @@ import json
 import pathlib
 
 from backup_faults_test import break_restore
-from backups import ask, create, restore, running
+from backups import ask, at, create, restore, running
 from harness import wait_until
-from program import USAGE, end, order
+from program import FAILED, USAGE, begin, end, order
+from standbys import follow
 
 PAIR = 17
 
@@ -22,7 +23,25 @@ def check_refused(folder, target, *words):
     assert ask(target, 0, ("DBSIZE",)) == [0] and not is_shown_unfinished(target)
 
 
+def check_wrong_clusters():
+    with running(1) as one, running(1) as other:
+        source, target = one.nodes[0], other.nodes[0]
+        folder = pathlib.Path(one.folder) / "backup"
+        order(source, "keyspace", "create", "orders", "--db", PAIR, "--shards", 1)
+        ask(source, PAIR, ("SET", "k", 1))
+        end(create(folder, source))
+        order(source, "keyspace", "drop", "orders", "--yes")
+        for redis, http in ((source, target), (target, source)):
+            end(begin("backup", "restore", folder, *at(redis), "--http", f"127.0.0.1:{http.http}"),
+                USAGE, "belongs to a different cluster")
+            assert not http.listed("keyspaces") and not is_shown_unfinished(redis)
+        follow(other, one)
+        said = end(restore(folder, source), FAILED, "paired with another")
+        assert "incomplete" not in said and not source.listed("keyspaces"), said
+
+
 def main():
+    check_wrong_clusters()
     with running(2) as cluster, running(1) as small:
         source, target = cluster.nodes[0], small.nodes[0]
         folder = pathlib.Path(cluster.folder) / "backup"

@@ -167,14 +167,18 @@ class Restore {
     return verify_parts(files_, chain_, needed);
   }
 
+  // `status` shows the marker. This marker has no position, so it cannot make a later run skip
+  // keys. A cluster that accepts no restore rejects it.
+  base::Status begin() {
+    if (!has_note_) {
+      OSTRAKA_TRY(client_.call({kBackupCommand, "RESTORING", "starting"}));
+    }
+    return {};
+  }
+
   base::Status write() {
     if (!with_keys_.empty() || !finished_etcd_.empty()) {
       print_error(fmt::format("resuming the interrupted restore of point {}", point().number));
-    }
-    // `status` shows the marker. This marker has no position, so it cannot make a later run skip
-    // keys.
-    if (!has_note_) {
-      OSTRAKA_TRY(client_.call({kBackupCommand, "RESTORING", "starting"}));
     }
     // Create all keyspaces first, so that a rejection does not come after hours of loading.
     OSTRAKA_TRY(make_keyspaces());
@@ -546,12 +550,20 @@ int restore_backup(port::FileSystem& files, const backup::Folder& folder, Backup
     return refuse(reached, kExitUsage);
   }
   const backup::Pin pin = pin_restore_point(files, *point, client, options);
-  if (const base::Status whole = restore.verify(); !whole.has_value()) {
+  const auto unpin_and_refuse = [&](const base::Status& status) {
     static_cast<void>(  // otherwise it expires
         backup::remove_pins(files, [&pin](const backup::Pin& each) { return each == pin; }));
-    return refuse(whole, kExitFailed);
+    return refuse(status, kExitFailed);
+  };
+  if (const base::Status whole = restore.verify(); !whole.has_value()) {
+    return unpin_and_refuse(whole);
   }
-  const base::Status written = restore.write();
+  const base::Status begun = restore.begin();
+  // After any other error, the marker may have been written.
+  if (!begun.has_value() && begun.error().code == base::ErrorCode::invalid_argument) {
+    return unpin_and_refuse(begun);
+  }
+  const base::Status written = begun.has_value() ? restore.write() : begun;
   progress.end();
   return end_restore(files, pin, written);
 }

@@ -284,8 +284,31 @@ base::Status RestoredKeyspaces::check(std::span<const backup::RestoredDatabase> 
                       "keyspaces, history retention, change streams and size limits are configured "
                       "over HTTP: set --http to the HTTP address of a node in the same cluster");
   }
+  OSTRAKA_TRY(check_same_cluster(there));
+  for (const model::KeyspaceRecord& keyspace : missing) {
+    OSTRAKA_TRY(check_node_count(keyspace));
+    OSTRAKA_TRY(check_store(keyspace));
+  }
+  return {};
+}
+
+base::Status RestoredKeyspaces::check_same_cluster(std::span<const model::KeyspaceRecord> there) {
+  // This request comes first, because it makes the cluster generate its identity.
+  OSTRAKA_ASSIGN(const std::string identity, client_.identity());
+  const auto settings = ask("cluster", nullptr);
+  if (!settings.has_value() && settings.error().code == base::ErrorCode::busy) {
+    return std::unexpected(settings.error());
+  }
+  if (settings.has_value() && settings->contains("backup_identity")) {
+    if (cell(*settings, "backup_identity") == identity) {
+      return {};
+    }
+    return base::fail(
+        base::ErrorCode::invalid_argument,
+        fmt::format("--http {} belongs to a different cluster than --endpoint", http_.address));
+  }
+  // Earlier releases do not report it, so only their keyspaces can tell them apart.
   OSTRAKA_ASSIGN(const auto listed, ask("keyspaces", nullptr));
-  // The likely mistake is an HTTP address of a different cluster.
   for (const auto& keyspace : listed.value("keyspaces", nlohmann::ordered_json::array())) {
     const std::string name = cell(keyspace, "name");
     if (cell(keyspace, "partition") != "whole" &&
@@ -295,10 +318,6 @@ base::Status RestoredKeyspaces::check(std::span<const backup::RestoredDatabase> 
                                     "only that cluster has a keyspace '{}'",
                                     http_.address, name));
     }
-  }
-  for (const model::KeyspaceRecord& keyspace : missing) {
-    OSTRAKA_TRY(check_node_count(keyspace));
-    OSTRAKA_TRY(check_store(keyspace));
   }
   return {};
 }

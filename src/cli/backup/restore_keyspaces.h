@@ -63,6 +63,7 @@ class RestoredKeyspaces {
  private:
   [[nodiscard]] base::Result<nlohmann::ordered_json> order(
       const std::string& what, const backup::RestoredDatabase& restored);
+  [[nodiscard]] base::Status check_same_cluster(std::span<const model::KeyspaceRecord> there);
   [[nodiscard]] base::Status check_store(const model::KeyspaceRecord& keyspace);
   [[nodiscard]] base::Status check_node_count(const model::KeyspaceRecord& keyspace);
   [[nodiscard]] base::Result<nlohmann::ordered_json> ask(const std::string& what,

@@ -1,7 +1,9 @@
 // Administrative requests about the cluster's settings.
 #include "cluster/admin/api/handlers.h"
+#include "cluster/admin/status/backup_status.h"
 #include "cluster/directory/settings_definition.h"
 #include "cluster/json_text.h"
+#include "cluster/shared_storage/shared_storage_service.h"
 #include "cluster/version_check.h"
 
 #include <fmt/format.h>
@@ -19,6 +21,9 @@ Reply show_settings(const RequestContext& context, const model::Directory& direc
         return model::has_label(model::labels_of(directory, member.id), wanted);
       })) {
     view["shortcomings"].push_back(fmt::format("no node has the label {}", wanted));
+  }
+  if (const auto fork = context.parts().shared_storage.parts().fork; fork.has_value()) {
+    view["backup_identity"] = backup_identity(context.parts().store, *fork);
   }
   return cluster::to_text(view);
 }

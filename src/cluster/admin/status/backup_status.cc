@@ -41,6 +41,10 @@ bool is_restore_unfinished(store::Store& store) {
   return read_backup_key(store, gateway::resp::kRestoringKey).has_value();
 }
 
+std::string backup_identity(store::Store& store, std::uint64_t fork) {
+  return read_backup_key(store, "identity" + (fork == 0 ? "" : std::to_string(fork))).value_or("");
+}
+
 std::string with_backup_status(store::Store& store, std::string status) {
   const bool is_restoring = is_restore_unfinished(store);
   const auto last = last_backup_time(store);

@@ -7,6 +7,7 @@
 #include "base/time.h"
 #include "model/ids.h"
 
+#include <cstdint>
 #include <optional>
 #include <string>
 
@@ -19,6 +20,8 @@ namespace ostraka::admin {
 // Of the data in the last complete backup of the whole cluster.
 [[nodiscard]] std::optional<base::WallTime> last_backup_time(store::Store& store);
 [[nodiscard]] bool is_restore_unfinished(store::Store& store);
+// The reply to OSTRAKA.BACKUP IDENTITY; empty until the first such request.
+[[nodiscard]] std::string backup_identity(store::Store& store, std::uint64_t fork);
 
 // Returns `status`, a JSON object, with "unfinished_restore" and "last_backup" where they apply.
 [[nodiscard]] std::string with_backup_status(store::Store& store, std::string status);
