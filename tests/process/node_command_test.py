@@ -133,12 +133,57 @@ def check_log_only_replicas_move_within_their_zone():
         assert "no other node can take" in ostraka(leader, "node", "drain", "n4", code=1)
 
 
+def ring_of(node):
+    """Each member's place on the ring of `carts`."""
+    shown = json.loads(ostraka(node, "keyspace", "show", "carts", "--json"))
+    return {row["node"]: row["place"] for row in shown["ring"]["nodes"]}
+
+
+def check_removal_of_a_member_that_never_joined(cluster):
+    leader = cluster.wait_for_leader()
+    absent = cluster.add_node("n9")
+    ostraka(leader, "member", "add", "n9", "--address", f"127.0.0.1:{absent.peer}")
+    assert "n9 was removed" in ostraka(leader, "node", "remove", "n9")
+    cluster.nodes.remove(absent)
+
+
+def check_forced_removal_of_a_ring_owner(cluster):
+    leader = cluster.wait_for_leader()
+    lost = cluster.add_node("n4")
+    lost.flags = ["--peer", f"127.0.0.1:{lost.peer}", "--join", f"127.0.0.1:{leader.peer}"]
+    lost.start()
+    owners = dict.fromkeys(("n1", "n2", "n3"), "owner")
+    wait_until(lambda: ring_of(leader) == owners | {"n4": "owner"}, "n4 is an owner")
+    create_keyspace(cluster, "orders", 18, "--shards", 4)
+    wait_until(lambda: row_of(leader, "n4").get("copies", 0) > 1, "n4 has replicas of shards too")
+    keys = [f"cart{i}" for i in range(50)]
+    with leader.client() as client:
+        client.pipeline([("SELECT", 17), *(("SET", key, key) for key in keys)])
+    lost.kill()
+    wait_until(lambda: (row := row_of(leader, "n4")).get("reachable") is False and
+               "may_hold_only_copy" in row, "it is found down")
+    assert "only replica" in ostraka(leader, "node", "remove", "n4", code=1)
+    assert "n4 was removed" in ostraka(leader, "node", "remove", "n4", "--force")
+    wait_until(lambda: not json.loads(ostraka(leader, "keyspace", "show", "carts", "--json"))
+               ["ring"]["changing"] and ring_of(leader) == owners, "the ring has settled")
+    with leader.client() as client:
+        values = client.pipeline([("SELECT", 17), *(("GET", key) for key in keys)])[1:]
+    assert values == [key.encode() for key in keys], values
+
+
 def main():
     with Cluster(3, flags=("--dead-after", "3")) as cluster:
         cluster.start_all()
         wait_for_backups(cluster)
         check_labels(cluster.nodes[0])
         check_removal(cluster)
+    with Cluster(3, flags=("--dead-after", "3600")) as cluster:
+        cluster.start_all()
+        wait_for_backups(cluster)
+        ostraka(cluster.wait_for_leader(), "keyspace", "create", "carts", "--db", "17",
+                "--replication", "leaderless")
+        check_removal_of_a_member_that_never_joined(cluster)
+        check_forced_removal_of_a_ring_owner(cluster)
     check_removal_without_a_spare()
     check_two_replicas_without_a_spare()
     check_log_only_replicas_move_within_their_zone()

@@ -66,6 +66,16 @@ Json row_of(const Json& answer, const char* list, const std::string& name) {
   return {};
 }
 
+// Whether all replicas of an unreachable node that other nodes could take are leaderless. The two
+// counts can overlap, so this may be true while the last shards are still moving.
+bool has_only_leaderless_to_move(const Json& node) {
+  const std::size_t leaderless = node.value("may_hold_only_copy", Json::array()).size();
+  const Json replicas = node.value("copies", Json());
+  const Json irreplaceable = node.value("irreplaceable", Json());
+  return replicas.is_number_unsigned() && irreplaceable.is_number_unsigned() &&
+         replicas.get<std::size_t>() <= irreplaceable.get<std::size_t>() + leaderless;
+}
+
 class NodeCommand final : public Command {
  public:
   CLI::App* declare(CLI::App& root) override {
@@ -282,7 +292,9 @@ class NodeCommand final : public Command {
     const auto now = std::chrono::steady_clock::now();
     led_at_ = unled == "0" ? now : led_at_.value_or(now);
     const bool lacks_leaders = unled != "0" && (force_ || now - *led_at_ > kElectionPatience);
-    if (remove_->parsed() && is_down && (is_stuck || lacks_leaders)) {
+    // A ring waits for a silent owner until it is removed or declared dead.
+    const bool skips_handoff = force_ && has_only_leaderless_to_move(node);
+    if (remove_->parsed() && is_down && (is_stuck || lacks_leaders || skips_handoff)) {
       return abandon_replicas(answer);
     }
     if (is_stuck) {

@@ -283,8 +283,14 @@ void RingController::add_to_nodes(const model::Directory& directory,
     nodes[index][field] = nodes[index].value(field, std::size_t{0}) + 1;
   };
   for (const Definition& ring : rings_of(directory)) {
+    const auto now = ring.layout.nodes(ring.layout.now);
     const auto next = ring.layout.nodes(ring.layout.next);
     for (std::size_t i = 0; i < members.size(); ++i) {
+      // A node serves only after the membership has its incarnation, so this one never joined.
+      if (parts_.store.members()[i].incarnation.is_none() && !members[i].is_live &&
+          !now.contains(members[i].step.node) && !next.contains(members[i].step.node)) {
+        continue;
+      }
       // At consistency level `one`, a partitioned node accepts writes alone, whatever the quorums
       // are.
       if (!members[i].is_live) {
