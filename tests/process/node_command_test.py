@@ -7,8 +7,9 @@ import pty
 import subprocess
 import sys
 
-from backups import wait_for_backups
+from backups import create_keyspace, wait_for_backups
 from harness import Cluster, binary, wait_until
+from program import tool
 from shards_test import ostraka
 
 
@@ -96,13 +97,96 @@ def check_removal_without_a_spare():
         assert row_of(leader, lost.name) == {}
 
 
+def check_two_replicas_without_a_spare():
+    with Cluster(3) as cluster:
+        cluster.start_all()
+        wait_for_backups(cluster)
+        leader = cluster.wait_for_leader()
+        spare, lost = (node for node in cluster.nodes if node is not leader)
+        ostraka(leader, "keyspace", "create", "audit", "--db", "21", "--shards", "2",
+                "--replication", "primary-backup", "--mode", "availability")
+        ostraka(leader, "node", "drain", spare.name)
+        assert "no other node can take" in ostraka(leader, "node", "drain", lost.name, code=1)
+        problem = "audit: 2 replicas are wanted, there is 1 node for them"
+        shown = wait_until(lambda: f"Keyspace {problem}" in (out := ostraka(leader, "status"))
+                           and out, "status has the finding")
+        assert shown.count(problem) == 1, shown
+        # A shard that has fewer replicas than it should keeps them too.
+        ostraka(leader, "keyspace", "alter", "audit", "--replicas", "3")
+        assert "no other node can take" in ostraka(leader, "node", "drain", lost.name, code=1)
+        lost.kill()
+        wait_until(lambda: tool(leader, "node", "remove", lost.name).returncode == 0,
+                   "the shards continue without the node, and it is removed")
+        assert row_of(leader, lost.name) == {}
+
+
+def check_log_only_replicas_move_within_their_zone():
+    with Cluster(4) as cluster:
+        cluster.start_all()
+        wait_for_backups(cluster)
+        leader = cluster.wait_for_leader()
+        for node, zone in zip(cluster.nodes, "abww"):
+            ostraka(leader, "node", "label", node.name, f"zone={zone}")
+        create_keyspace(cluster, "orders", 17, "--shards", 2, "--zone-replicas", "a=1,b=1",
+                        "--log-replicas", "w=1")
+        assert "replicas left on n3: 0" in ostraka(leader, "node", "drain", "n3")
+        assert "no other node can take" in ostraka(leader, "node", "drain", "n4", code=1)
+
+
+def ring_of(node):
+    """Each member's place on the ring of `carts`."""
+    shown = json.loads(ostraka(node, "keyspace", "show", "carts", "--json"))
+    return {row["node"]: row["place"] for row in shown["ring"]["nodes"]}
+
+
+def check_removal_of_a_member_that_never_joined(cluster):
+    leader = cluster.wait_for_leader()
+    absent = cluster.add_node("n9")
+    ostraka(leader, "member", "add", "n9", "--address", f"127.0.0.1:{absent.peer}")
+    assert "n9 was removed" in ostraka(leader, "node", "remove", "n9")
+    cluster.nodes.remove(absent)
+
+
+def check_forced_removal_of_a_ring_owner(cluster):
+    leader = cluster.wait_for_leader()
+    lost = cluster.add_node("n4")
+    lost.flags = ["--peer", f"127.0.0.1:{lost.peer}", "--join", f"127.0.0.1:{leader.peer}"]
+    lost.start()
+    owners = dict.fromkeys(("n1", "n2", "n3"), "owner")
+    wait_until(lambda: ring_of(leader) == owners | {"n4": "owner"}, "n4 is an owner")
+    create_keyspace(cluster, "orders", 18, "--shards", 4)
+    wait_until(lambda: row_of(leader, "n4").get("copies", 0) > 1, "n4 has replicas of shards too")
+    keys = [f"cart{i}" for i in range(50)]
+    with leader.client() as client:
+        client.pipeline([("SELECT", 17), *(("SET", key, key) for key in keys)])
+    lost.kill()
+    wait_until(lambda: (row := row_of(leader, "n4")).get("reachable") is False and
+               "may_hold_only_copy" in row, "it is found down")
+    assert "only replica" in ostraka(leader, "node", "remove", "n4", code=1)
+    assert "n4 was removed" in ostraka(leader, "node", "remove", "n4", "--force")
+    wait_until(lambda: not json.loads(ostraka(leader, "keyspace", "show", "carts", "--json"))
+               ["ring"]["changing"] and ring_of(leader) == owners, "the ring has settled")
+    with leader.client() as client:
+        values = client.pipeline([("SELECT", 17), *(("GET", key) for key in keys)])[1:]
+    assert values == [key.encode() for key in keys], values
+
+
 def main():
     with Cluster(3, flags=("--dead-after", "3")) as cluster:
         cluster.start_all()
         wait_for_backups(cluster)
         check_labels(cluster.nodes[0])
         check_removal(cluster)
+    with Cluster(3, flags=("--dead-after", "3600")) as cluster:
+        cluster.start_all()
+        wait_for_backups(cluster)
+        ostraka(cluster.wait_for_leader(), "keyspace", "create", "carts", "--db", "17",
+                "--replication", "leaderless")
+        check_removal_of_a_member_that_never_joined(cluster)
+        check_forced_removal_of_a_ring_owner(cluster)
     check_removal_without_a_spare()
+    check_two_replicas_without_a_spare()
+    check_log_only_replicas_move_within_their_zone()
 
 
 if __name__ == "__main__":
