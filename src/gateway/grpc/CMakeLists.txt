@@ -13,8 +13,10 @@ ostraka_module(
     internal/json_wire.cc
     internal/request_head.cc
     internal/server_call.cc
+    internal/websocket_transport.cc
+    internal/websocket_wire.cc
     server.cc
-  HEADERS call.h client.h server.h
+  HEADERS call.h client.h method_stats.h server.h
   INTERNAL_HEADERS
     internal/byte_queue.h
     internal/connection.h
@@ -26,8 +28,9 @@ ostraka_module(
     internal/request_head.h
     internal/server_call.h
     internal/transport.h
+    internal/websocket_wire.h
   DEPS base port codec gateway/admission gateway/memory
-  TESTS grpc_test.cc json_gateway_test.cc testing/rig_test.h
+  TESTS grpc_test.cc json_gateway_test.cc testing/rig_test.h websocket_test.cc
   TEST_DEPS platform/http2 platform/sim_ports
   FUZZ connection_fuzz.cc wire_fuzz.cc
   TEST_DATA testdata)

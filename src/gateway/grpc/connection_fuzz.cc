@@ -1,8 +1,9 @@
-// Fuzzes a whole connection, in either version of HTTP: no input may break an invariant, and no
-// call may remain once the client has gone.
+// Fuzzes a whole connection, in either version of HTTP or as a WebSocket: no input may break an
+// invariant, and no call may remain once the client has gone.
 //
 // The first byte selects the size of the pieces, whether the server drains halfway, and whether the
-// client finally stays silent until the server's time limits have passed.
+// client finally stays silent until the server's time limits have passed. If the second byte is 'W'
+// or 'w', it stands for a WebSocket handshake, so that mutations reach the frame parser.
 #include "base/assert.h"
 #include "gateway/grpc/server.h"
 #include "platform/http2/library.h"
@@ -13,6 +14,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <numeric>
 #include <string>
 #include <utility>
 
@@ -75,6 +77,17 @@ void add_routes(Server& server) {
   });
 }
 
+std::string expand_handshake(std::string bytes) {
+  if (bytes.starts_with('W') || bytes.starts_with('w')) {
+    bytes.replace(0, 1,
+                  std::string(bytes.front() == 'W' ? "GET /s" : "GET /u") +
+                      " HTTP/1.1\r\nHost: h\r\nUpgrade: websocket\r\nConnection: upgrade\r\n"
+                      "Sec-WebSocket-Version: 13\r\n"
+                      "Sec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA==\r\n\r\n");
+  }
+  return bytes;
+}
+
 }  // namespace
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size);
@@ -103,7 +116,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   network.connect("h:1", base::Instant::never(), [&](auto result) { stream = std::move(*result); });
   run();
   stream->start(reader);
-  const std::string bytes(data + 1, data + size);
+  const std::string bytes = expand_handshake({data + 1, data + size});
   const std::size_t step = data[0] % 64U + 1U;
   const bool stays_silent = (data[0] & 64U) != 0;
   bool drains = (data[0] & 128U) != 0;
@@ -121,5 +134,9 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   run();
   OSTRAKA_ASSERT(server.stats().connections == 0 && server.stats().open_calls == 0,
                  "nothing outlives the client");
+  for (const MethodStats& method : server.stats().methods) {
+    OSTRAKA_ASSERT(method.started == std::reduce(method.ended.begin(), method.ended.end()),
+                   "each call ends once");
+  }
   return 0;
 }

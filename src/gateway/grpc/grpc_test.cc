@@ -51,6 +51,38 @@ class Grpc : public Rig {
   }
 };
 
+TEST_F(Grpc, EachCallOfAKnownMethodIsCountedOnceWithItsCodeAndDuration) {
+  serve();
+  const auto client = connect();
+  start_call(*client, "/t/Echo", "abc");
+  start_call(*client, "/t/Echo", "fail:");
+  start_call(*client, "/t/Other", "");
+  const base::Instant deadline = client_executor.now() + base::Duration::milliseconds(300);
+  start_call(*client, "/t/Hold", "", {.deadline = deadline});
+  const Answer& stream = open_stream(*client);
+  run_seconds(20);
+  client->cancel(stream.id);
+  run();
+  const std::vector<MethodStats>& methods = server->stats().methods;
+  ASSERT_EQ(methods.size(), 3U);
+  const auto ends = [](const MethodStats& method) {
+    std::vector<std::string_view> names;
+    for (std::size_t code = 0; code < kCodeNames.size(); ++code) {
+      names.insert(names.end(), method.ended[code], kCodeNames[code]);
+    }
+    return names;
+  };
+  EXPECT_THAT(ends(methods[0]), ElementsAre("OK", "NotFound"));
+  EXPECT_THAT(ends(methods[1]), ElementsAre("DeadlineExceeded"));
+  EXPECT_THAT(ends(methods[2]), ElementsAre("Canceled"));
+  EXPECT_EQ(methods[0].started, 2U);
+  EXPECT_EQ(methods[0].received_bytes, 8U);
+  EXPECT_EQ(methods[0].sent_bytes, 3U);
+  EXPECT_EQ(methods[0].durations.front(), 2U);
+  EXPECT_EQ(methods[2].durations.back(), 1U);
+  EXPECT_NEAR(methods[2].seconds, 20, 0.1);
+}
+
 TEST_F(Grpc, AUnaryCallCarriesItsMessageMetadataAndDeadline) {
   serve();
   const auto client = connect();

@@ -45,13 +45,13 @@ class Server::Impl {
 
   // The destructor calls it, so it must not use the executor.
   void stop() {
-    is_stopping_ = true;
+    context_.is_stopping = true;
     listeners_.clear();
     for (Connection* const connection : open_connections()) {
       connection->close();
     }
     destroy_closed();
-    is_stopping_ = false;
+    context_.is_stopping = false;
   }
 
  private:
@@ -91,7 +91,7 @@ class Server::Impl {
     OSTRAKA_ASSERT(!node.empty(), "a connection closes once");
     closed_.push_back(std::move(node.mapped()));
     context_.stats.connections = connections_.size();
-    if (!is_stopping_) {
+    if (!context_.is_stopping) {
       destroy_timer_->arm(context_.executor.now());
     }
   }
@@ -130,7 +130,6 @@ class Server::Impl {
   std::map<std::uint64_t, std::unique_ptr<Connection>> connections_;
   std::vector<std::unique_ptr<Connection>> closed_;
   std::uint64_t last_id_ = 0;
-  bool is_stopping_ = false;
 };
 
 Server::Server(port::Executor& executor, port::Http2& http2, ServerOptions options)
@@ -145,7 +144,12 @@ void Server::add(Method method) {
                  "a method of the JSON gateway has transcoders");
   Context& context = impl_->context();
   std::string path = method.path;
-  const auto [added, is_new] = context.methods.emplace(std::move(path), std::move(method));
+  const std::size_t stats_index = context.stats.methods.size();
+  context.stats.methods.push_back({.path = path,
+                                   .streams_requests = method.streams_requests,
+                                   .streams_responses = method.streams_responses});
+  const auto [added, is_new] =
+      context.methods.emplace(std::move(path), ServedMethod{std::move(method), stats_index});
   OSTRAKA_ASSERT(is_new, "a method is added once");
   for (const std::string& json_path : added->second.json_paths) {
     const bool is_new_path = context.json_methods.emplace(json_path, &added->second).second;

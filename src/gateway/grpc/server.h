@@ -1,5 +1,5 @@
-// A server for gRPC, its JSON gateway and plain HTTP pages, all on one port. README.md lists the
-// limits.
+// A server for gRPC, its JSON gateway with WebSocket, and plain HTTP pages, all on one port.
+// README.md lists the limits.
 //
 // Threads: one reactor. The executor, the HTTP/2 library and the networks must outlive the server.
 // So must everything that a CallHandler uses, unless stop() has been called.
@@ -10,6 +10,7 @@
 #include "codec/http/http.h"
 #include "gateway/admission/admission.h"
 #include "gateway/grpc/call.h"
+#include "gateway/grpc/method_stats.h"
 #include "gateway/memory/client_memory.h"
 #include "port/executor.h"
 #include "port/http2.h"
@@ -21,6 +22,7 @@
 #include <memory>
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace ostraka::gateway::grpc {
 
@@ -70,6 +72,7 @@ struct ServerStats {
   std::uint64_t refused = 0;  // requests and connections: malformed, too large, too slow, too many
   std::uint64_t received_bytes = 0;
   std::uint64_t sent_bytes = 0;
+  std::vector<MethodStats> methods = {};  // in the order of add(); unknown methods are not counted
 };
 
 class Server {

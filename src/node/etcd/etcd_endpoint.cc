@@ -3,6 +3,7 @@
 #include "base/assert.h"
 #include "cluster/directory/etcd_definition.h"
 #include "gateway/etcd/unavailable_server.h"
+#include "node/etcd/etcd_metrics.h"
 
 #include <fmt/format.h>
 
@@ -30,10 +31,12 @@ struct EtcdEndpoint::Serving {
   Serving(NodeContext& node, KeyspaceHost::Parts parts,
           const gateway::etcd_api::ServerOptions& options)
       : host(std::move(parts), options.services.keyspace),
+        metrics(node, host),
         server(node.environment.executor, *node.environment.http2, node.parts.standby->gate(), host,
                options) {}
 
   KeyspaceHost host;
+  MemberMetrics metrics;
   gateway::etcd_api::Server server;
 };
 
@@ -56,7 +59,23 @@ base::Status EtcdEndpoint::listen(const std::string& address) {
 }
 
 KeyspaceHost::Parts EtcdEndpoint::host_parts() const {
-  return {.node = node_, .name = parts_.name, .url = url_, .metrics_text = parts_.metrics_text};
+  return {.node = node_, .name = parts_.name, .url = url_, .metrics_text = [this] {
+            return metrics_text();
+          }};
+}
+
+std::string EtcdEndpoint::metrics_text() const {
+  base::MetricsText member;
+  if (serving_ != nullptr) {
+    serving_->metrics.append(serving_->server.stats(), member);
+  }
+  return parts_.metrics_text() + member.text();
+}
+
+void EtcdEndpoint::tick() {
+  if (serving_ != nullptr) {
+    serving_->metrics.tick();
+  }
 }
 
 model::KeyspaceId EtcdEndpoint::wanted_keyspace() const {

@@ -39,6 +39,8 @@ class EtcdEndpoint {
   // Changes the server if the keyspace has appeared or gone, or the node was removed. Must not be
   // called from a callback of the server.
   void follow_directory();
+  // Call twice a second.
+  void tick();
   // Stops listening for good, and calls back when the calls in flight are answered.
   void drain(base::Instant deadline, port::Closure on_drained);
 
@@ -53,6 +55,7 @@ class EtcdEndpoint {
   struct Serving;
 
   [[nodiscard]] KeyspaceHost::Parts host_parts() const;
+  [[nodiscard]] std::string metrics_text() const;
   // None if there is nothing to serve.
   [[nodiscard]] model::KeyspaceId wanted_keyspace() const;
   [[nodiscard]] std::string why_unavailable() const;

@@ -88,6 +88,9 @@ void EtcdFrontEnd::tick() {
   if (node_.serving && !node_.removed) {
     settings_->on_directory(node_.parts.router()->map().directory());
     settings_->tick();
+    for (EtcdEndpoint& endpoint : endpoints_) {
+      endpoint.tick();
+    }
   }
 }
 

@@ -57,7 +57,11 @@ std::size_t Connection::on_bytes(base::ByteView bytes) {
       transport_ = make_http1_transport(*this);
     }
   }
-  const std::size_t used = transport_->on_bytes(bytes);
+  std::size_t used = transport_->on_bytes(bytes);
+  if (successor_ != nullptr) {
+    transport_ = std::move(successor_);
+    used += is_open() ? transport_->on_bytes(bytes.substr(used)) : 0;
+  }
   context_.stats.received_bytes += used;
   schedule_flush();
   return used;

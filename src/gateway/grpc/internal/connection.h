@@ -1,5 +1,5 @@
 // A client's socket. It selects the transport by the first bytes, and enforces the limits on memory
-// and time that both transports share.
+// and time that the transports share.
 #pragma once
 
 #include "base/bytes.h"
@@ -15,6 +15,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <utility>
 
 namespace ostraka::gateway::grpc {
 
@@ -46,6 +47,9 @@ class Connection final : public port::StreamHandler, public MemoryConsumer {
   [[nodiscard]] bool join(KeyspaceAccount& account) {
     return membership_.is_set() || account.join(membership_);
   }
+
+  // Replaces the transport when its on_bytes() returns. `successor` gets the remaining input.
+  void upgrade(std::unique_ptr<Transport> successor) { successor_ = std::move(successor); }
 
   // These do nothing once the connection is closed.
   void write(base::ByteView bytes);
@@ -82,6 +86,7 @@ class Connection final : public port::StreamHandler, public MemoryConsumer {
   bool is_flush_scheduled_ = false;
   bool is_retired_ = false;
   std::unique_ptr<Transport> transport_;  // null until the first bytes; uses the members above
+  std::unique_ptr<Transport> successor_;
   port::TaskGroup tasks_{context_.executor};
 };
 

@@ -44,7 +44,7 @@ class GrpcCall final : public ServerCall {
 
 }  // namespace
 
-std::unique_ptr<ServerCall> make_grpc_call(Exchange& exchange, const Method& method) {
+std::unique_ptr<ServerCall> make_grpc_call(Exchange& exchange, const ServedMethod& method) {
   return std::make_unique<GrpcCall>(exchange, method);
 }
 

@@ -7,6 +7,7 @@
 #include "gateway/grpc/internal/exchange.h"
 #include "gateway/grpc/internal/json_wire.h"
 #include "gateway/grpc/internal/transport.h"
+#include "gateway/grpc/internal/websocket_wire.h"
 
 #include <algorithm>
 #include <array>
@@ -20,14 +21,6 @@ namespace {
 
 // The parser keeps the capacity of its largest body, so it is replaced after a larger one.
 constexpr std::size_t kKeptBodyBytes = 16U << 10;
-
-std::string lower_case(std::string_view text) {
-  std::string out(text);
-  for (char& letter : out) {
-    letter = letter >= 'A' && letter <= 'Z' ? static_cast<char>(letter - 'A' + 'a') : letter;
-  }
-  return out;
-}
 
 // `head` is a valid request head, possibly after empty lines.
 bool is_http_1_0(std::string_view head) {
@@ -199,6 +192,7 @@ class Http1Transport final : public Transport {
     parser_.emplace(codec::HttpLimits{.head_bytes_max = RequestHead::kBytesMax,
                                       .body_bytes_max = connection_.context().json_bytes_max()});
   }
+  [[nodiscard]] bool answer_upgrade();
   void refuse(int http_status, const Status& status);
 
   Connection& connection_;
@@ -229,6 +223,10 @@ std::size_t Http1Transport::on_bytes(base::ByteView bytes) {
   if (exchange_ == nullptr && (*is_complete || parser_->in_request())) {
     exchange_ =
         std::make_unique<Http1Exchange>(connection_, parser_->request(), !is_http_1_0(bytes));
+    if (*is_complete && answer_upgrade()) {
+      head_began_at_ = base::Instant::never();
+      return bytes.size() - in.size();
+    }
   }
   if (exchange_ != nullptr) {
     exchange_->on_request(parser_->request().body, *is_complete);
@@ -240,6 +238,28 @@ std::size_t Http1Transport::on_bytes(base::ByteView bytes) {
     connection_.set_reading(false);
   }
   return bytes.size() - in.size();
+}
+
+// Returns false if the new exchange does not ask for a WebSocket to a method.
+bool Http1Transport::answer_upgrade() {
+  const RequestHead& head = exchange_->head();
+  if (!asks_for_websocket(head) || head.is_too_large()) {
+    return false;
+  }
+  Context& context = connection_.context();
+  const auto method = context.json_methods.find(parser_->request().path);
+  if (method == context.json_methods.end()) {
+    return false;
+  }
+  if (const auto answer = answer_handshake(head); answer.has_value()) {
+    connection_.write(base::ByteView(*answer));
+    connection_.upgrade(make_websocket_transport(connection_, head, *method->second));
+  } else {
+    ++context.stats.refused;
+    exchange_->respond(answer.error());
+    connection_.close();  // frames may follow
+  }
+  return true;
 }
 
 void Http1Transport::flush() {

@@ -103,7 +103,7 @@ void JsonCall::write_status(const Status& status) {
 
 }  // namespace
 
-std::unique_ptr<ServerCall> make_json_call(Exchange& exchange, const Method& method) {
+std::unique_ptr<ServerCall> make_json_call(Exchange& exchange, const ServedMethod& method) {
   return std::make_unique<JsonCall>(exchange, method);
 }
 

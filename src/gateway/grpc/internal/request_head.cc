@@ -18,6 +18,14 @@ constexpr std::size_t kTypicalHeadBytes = 319;  // with its terminator, a size c
 
 }  // namespace
 
+std::string lower_case(std::string_view text) {
+  std::string out(text);
+  for (char& letter : out) {
+    letter = letter >= 'A' && letter <= 'Z' ? static_cast<char>(letter - 'A' + 'a') : letter;
+  }
+  return out;
+}
+
 void RequestHead::add(std::string_view name, std::string_view value) {
   if (fields_.size() + sizeof(FieldSizes) + name.size() + value.size() > kBytesMax) {
     is_too_large_ = true;

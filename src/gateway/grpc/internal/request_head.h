@@ -8,6 +8,9 @@
 
 namespace ostraka::gateway::grpc {
 
+// Changes only ASCII letters.
+[[nodiscard]] std::string lower_case(std::string_view text);
+
 class RequestHead {
  public:
   static constexpr std::size_t kBytesMax = 16U << 10;

@@ -4,24 +4,12 @@
 #include "gateway/grpc/internal/connection.h"
 
 #include <algorithm>
-#include <array>
 #include <optional>
 #include <utility>
 
 namespace ostraka::gateway::grpc {
 
-namespace {
-
-// By the number of the code.
-constexpr std::array kCodeNames{
-    "OK",       "Canceled",       "Unknown",          "InvalidArgument",   "DeadlineExceeded",
-    "NotFound", "AlreadyExists",  "PermissionDenied", "ResourceExhausted", "FailedPrecondition",
-    "Aborted",  "OutOfRange",     "Unimplemented",    "Internal",          "Unavailable",
-    "DataLoss", "Unauthenticated"};
-
-}  // namespace
-
-ServerCall::ServerCall(Exchange& exchange, const Method& method)
+ServerCall::ServerCall(Exchange& exchange, const ServedMethod& method)
     : exchange_(exchange),
       context_(exchange.connection().context()),
       method_(method),
@@ -36,8 +24,14 @@ ServerCall::~ServerCall() {
 void ServerCall::destroy_handler() {
   // A client gives up before the server's timeout, so that is how an outage shows.
   constexpr base::Duration kAbandonedAfter = base::Duration::seconds(1);
-  if (flight_.is_set() && context_.executor.now() - admitted_at_ >= kAbandonedAfter) {
-    count_answer({.code = Code::deadline_exceeded});
+  // A client cancels at its own deadline, which can be slightly before the deadline here.
+  constexpr base::Duration kDeadlineMargin = base::Duration::milliseconds(50);
+  if (!is_finished_ && !context_.is_stopping) {
+    const base::Instant now = context_.executor.now();
+    count_end(now + kDeadlineMargin >= deadline_ ? Code::deadline_exceeded : Code::cancelled, now);
+    if (flight_.is_set() && now - admitted_at_ >= kAbandonedAfter) {
+      count_answer({.code = Code::deadline_exceeded}, now);
+    }
   }
   if (!std::exchange(is_finished_, true) && is_started_) {
     --context_.stats.open_calls;
@@ -46,6 +40,7 @@ void ServerCall::destroy_handler() {
 }
 
 void ServerCall::start() {
+  ++stats().started;
   if (const std::string_view text = exchange_.head().find("grpc-timeout"); !text.empty()) {
     const std::optional<base::Duration> timeout = decode_timeout(text);
     if (!timeout.has_value()) {
@@ -96,6 +91,8 @@ void ServerCall::send(base::ByteView message) {
   } else if (KeyspaceAccount* const account = context_.options.account) {
     account->usage().sent_bytes += message.size();  // watch events, which never wait
   }
+  ++stats().sent_messages;
+  stats().sent_bytes += message.size();
   write_message(message);
   awaits_writable_ = awaits_writable_ || !exchange_.is_writable();
 }
@@ -111,8 +108,12 @@ void ServerCall::finish(const Status& status) {
     return;
   }
   stop_waiting();
-  if (flight_.is_set()) {
-    count_answer(status);
+  if (!context_.is_stopping) {
+    const base::Instant now = context_.executor.now();
+    count_end(status.code, now);
+    if (flight_.is_set()) {
+      count_answer(status, now);
+    }
   }
   if (is_started_) {
     --context_.stats.open_calls;
@@ -139,14 +140,19 @@ bool ServerCall::awaits_admission() {
 
 void ServerCall::begin_request(std::size_t bytes) {
   has_request_ = true;
+  ++stats().received_messages;
+  stats().received_bytes += bytes;
   if (account_ != nullptr) {
     account_->on_request(bytes);
     account_->begin_flight(flight_);
   }
 }
 
-void ServerCall::count_answer(const Status& status) {
-  const base::Instant now = context_.executor.now();
+void ServerCall::count_end(Code code, base::Instant now) {
+  stats().count_end(code, std::max(now - began_at_, base::Duration()));
+}
+
+void ServerCall::count_answer(const Status& status, base::Instant now) {
   const base::Duration took = std::max(now - admitted_at_, base::Duration());
   account_->end_flight(flight_, *method_.admitted_as, now, took);
   account_->on_reply(sent_bytes_, took, context_.options.admission->take_cpu_time(now, took));

@@ -19,7 +19,7 @@ namespace ostraka::gateway::grpc {
 
 class ServerCall : public Call, public ExchangeHandler, private Waiter {
  public:
-  ServerCall(Exchange& exchange, const Method& method);
+  ServerCall(Exchange& exchange, const ServedMethod& method);
   ~ServerCall() override;
 
   // Starts the handler, or refuses the call.
@@ -70,14 +70,16 @@ class ServerCall : public Call, public ExchangeHandler, private Waiter {
   }
   [[nodiscard]] bool awaits_admission();
   void begin_request(std::size_t bytes);
-  void count_answer(const Status& status);
+  [[nodiscard]] MethodStats& stats() const { return context_.stats.methods[method_.stats_index]; }
+  void count_end(Code code, base::Instant now);
+  void count_answer(const Status& status, base::Instant now);
   void read_input(base::ByteView arrived);
   void deliver(base::ByteView& in);
   void end_input(bool has_partial_message);
 
   Exchange& exchange_;
   Context& context_;
-  const Method& method_;
+  const ServedMethod& method_;
   base::Instant began_at_;
   KeyspaceAccount* const account_;  // null if the method is not admitted
   base::Instant admitted_at_;
@@ -97,8 +99,10 @@ class ServerCall : public Call, public ExchangeHandler, private Waiter {
   std::unique_ptr<CallHandler> handler_;
 };
 
-[[nodiscard]] std::unique_ptr<ServerCall> make_grpc_call(Exchange& exchange, const Method& method);
-[[nodiscard]] std::unique_ptr<ServerCall> make_json_call(Exchange& exchange, const Method& method);
+[[nodiscard]] std::unique_ptr<ServerCall> make_grpc_call(Exchange& exchange,
+                                                         const ServedMethod& method);
+[[nodiscard]] std::unique_ptr<ServerCall> make_json_call(Exchange& exchange,
+                                                         const ServedMethod& method);
 // A gRPC response that consists of a status alone ("Trailers-Only").
 [[nodiscard]] codec::HttpResponse grpc_status_response(const Status& status);
 

@@ -1,4 +1,4 @@
-// A version of HTTP on one connection. It turns the connection's bytes into exchanges.
+// A version of HTTP, or WebSocket, on one connection. It turns the bytes into exchanges.
 #pragma once
 
 #include "base/bytes.h"
@@ -10,6 +10,8 @@
 namespace ostraka::gateway::grpc {
 
 class Connection;
+class RequestHead;
+struct ServedMethod;
 
 // The connection calls its transport only while it is open, and closes before it destroys it.
 class Transport {
@@ -36,5 +38,9 @@ class Transport {
 
 [[nodiscard]] std::unique_ptr<Transport> make_http1_transport(Connection& connection);
 [[nodiscard]] std::unique_ptr<Transport> make_http2_transport(Connection& connection);
+// Starts the call. The response to the handshake `head` has been written.
+[[nodiscard]] std::unique_ptr<Transport> make_websocket_transport(Connection& connection,
+                                                                  const RequestHead& head,
+                                                                  const ServedMethod& method);
 
 }  // namespace ostraka::gateway::grpc
