@@ -154,8 +154,7 @@ def check_names(node):
         done = subprocess.run(["promtool", "check", "metrics"], input=page.text, text=True,
                               capture_output=True, timeout=SECONDS, check=False)
         problems = [line for line in done.stderr.splitlines()
-                    if not re.match(r'etcd_\w+ non-counter metrics should not have "_total"', line)
-                    and not line.startswith("ostraka_")]
+                    if not re.match(r'etcd_\w+ non-counter metrics should not have "_total"', line)]
         assert done.returncode in (0, 3) and not problems, done.stderr
 
 
@@ -174,10 +173,13 @@ def check_leaders(cluster):
         wait_until(lambda n=node: Page(n.etcd)(LEADER_CHANGES) > before[n], "a change is counted")
         wait_for(node.etcd, "etcd_server_has_leader", 1)
 
-    # The leader accepts a write that it cannot commit, and then steps down.
+    # The leader accepts a write that it cannot commit, unless it has already stepped down.
     last = wait_until(only_leader, "another node leads")
-    next(node for node in cluster.running() if node is not last).kill()
+    failed = Page(last.etcd)("etcd_server_proposals_failed_total")
+    follower = next(node for node in cluster.running() if node is not last)
     with cluster.gateway(last) as gateway:
+        insist(lambda: gateway.put(b"k", b"kept"))
+        follower.kill()
         try:
             gateway.put(b"k", b"lost")
             raise AssertionError("a write succeeded without a quorum")
@@ -187,7 +189,7 @@ def check_leaders(cluster):
     page = Page(last.etcd)
     assert page("etcd_server_is_leader") == 0
     assert page("grpc_server_handled_total", grpc_method="Put", grpc_code="Unavailable") >= 1
-    assert page("etcd_server_proposals_failed_total") >= timed_out
+    assert page("etcd_server_proposals_failed_total") >= failed + timed_out
 
 
 def main():

@@ -1,6 +1,5 @@
 #include "node/etcd/etcd_metrics.h"
 
-#include "gateway/etcd/version.h"
 #include "gateway/grpc/method_stats.h"
 
 #include <fmt/format.h>
@@ -210,9 +209,6 @@ void MemberMetrics::append(const gateway::etcd_api::ServerStats& stats, base::Me
   const std::string id = fmt::format("{:x}", host_.member_id());
   out.gauge({"etcd_server_id", "Always 1. The label is the member ID."}, 1,
             std::array{base::MetricLabel{.name = "server_id", .value = id}});
-  out.gauge({"etcd_server_version", "Always 1. The label is the version of the etcd API."}, 1,
-            std::array{base::MetricLabel{.name = "server_version",
-                                         .value = gateway::etcd_api::kEtcdVersion}});
   out.counter({"etcd_server_proposals_failed_total", "Writes through this node that timed out."},
               stats.services.unknown_outcomes);
   append_shard(out);
