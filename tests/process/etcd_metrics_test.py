@@ -8,6 +8,7 @@ import shutil
 import subprocess
 import sys
 import time
+from concurrent.futures import ThreadPoolExecutor
 
 from etcd_client import SECONDS, EtcdError, Gateway
 from etcd_operations_test import insist
@@ -66,6 +67,11 @@ def check_calls(cluster):
                  "grpc_server_msg_received_total"):
         assert after(name, grpc_method="DeleteRange") == 3, name
     assert after("grpc_server_handling_seconds_sum", grpc_method="Put") > 0
+    wait_for(node.etcd, "etcd_server_proposals_pending", 0)
+    syncs = "etcd_disk_wal_fsync_duration_seconds"
+    wait_until(lambda: Page(node.etcd)(f"{syncs}_sum") > before(f"{syncs}_sum"), "a sync is timed")
+    after = Page(node.etcd)
+    assert after(f"{syncs}_count") == after("ostraka_log_syncs_total")
     for way in ("received", "sent"):
         name = f"etcd_network_client_grpc_{way}_bytes_total"
         assert after(name) - before(name) > 5000, name
@@ -177,14 +183,16 @@ def check_leaders(cluster):
     last = wait_until(only_leader, "another node leads")
     failed = Page(last.etcd)("etcd_server_proposals_failed_total")
     follower = next(node for node in cluster.running() if node is not last)
-    with cluster.gateway(last) as gateway:
+    with cluster.gateway(last) as gateway, ThreadPoolExecutor() as threads:
         insist(lambda: gateway.put(b"k", b"kept"))
         follower.kill()
-        try:
-            gateway.put(b"k", b"lost")
-            raise AssertionError("a write succeeded without a quorum")
-        except EtcdError as error:
-            timed_out = error.text == "etcdserver: request timed out"
+        write = threads.submit(gateway.put, b"k", b"lost")
+        pending = wait_until(
+            lambda: Page(last.etcd)("etcd_server_proposals_pending") or write.done() and "ended",
+            "the write is pending")
+        assert isinstance(write.exception(), EtcdError), write
+        timed_out = write.exception().text == "etcdserver: request timed out"
+        assert pending == 1 or not timed_out
     wait_for(last.etcd, "etcd_server_has_leader", 0)
     page = Page(last.etcd)
     assert page("etcd_server_is_leader") == 0

@@ -47,6 +47,7 @@ struct Stats {
   std::uint64_t refused = 0;  // by a size limit, for lack of a leader, or while draining
   std::uint64_t reads = 0;    // commands sent to the shard
   std::uint64_t writes = 0;
+  std::uint64_t pending_writes = 0;  // of those, the writes that have no outcome yet
   std::uint64_t unknown_outcomes = 0;
   std::uint64_t count_cache_hits = 0;  // pages whose `count` needed no scan of the whole range
 };

@@ -121,6 +121,17 @@ void add_calls(const std::vector<MethodStats>& methods, base::MetricsText& out) 
   add_call_durations(methods, out);
 }
 
+void add_log_syncs(const wal::SyncDurations& syncs, base::MetricsText& out) {
+  std::array<base::MetricBucket, wal::SyncDurations::kBuckets - 1> buckets;
+  std::uint64_t count = 0;
+  for (std::size_t i = 0; i < buckets.size(); ++i) {
+    count += syncs.counts[i];
+    buckets[i] = {.upper = static_cast<double>(std::uint64_t{1} << i) / 1000, .count = count};
+  }
+  out.histogram({"etcd_disk_wal_fsync_duration_seconds", "Time of a durable write of the log."},
+                buckets, seconds_of(syncs.sum), count + syncs.counts.back());
+}
+
 void add_watches(const gateway::etcd_api::WatchStats& watches, base::MetricsText& out) {
   out.gauge({"etcd_debugging_mvcc_watch_stream_total", "Open watch streams."},
             static_cast<double>(watches.streams));
@@ -211,6 +222,9 @@ void MemberMetrics::append(const gateway::etcd_api::ServerStats& stats, base::Me
             std::array{base::MetricLabel{.name = "server_id", .value = id}});
   out.counter({"etcd_server_proposals_failed_total", "Writes through this node that timed out."},
               stats.services.unknown_outcomes);
+  out.gauge({"etcd_server_proposals_pending", "Writes through this node without an outcome yet."},
+            static_cast<double>(stats.services.pending_writes));
+  add_log_syncs(node_.parts.log->sync_durations(), out);
   append_shard(out);
   append_peers(out);
   add_watches(stats.watches, out);

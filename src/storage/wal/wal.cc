@@ -134,4 +134,16 @@ port::LogStoreStats Wal::stats() const {
   return stats;
 }
 
+SyncDurations Wal::sync_durations() const {
+  SyncDurations all;
+  for (const auto& stream : streams_) {
+    const SyncDurations& own = stream->sync_durations();
+    all.sum = all.sum + own.sum;
+    for (std::size_t i = 0; i < all.counts.size(); ++i) {
+      all.counts[i] += own.counts[i];
+    }
+  }
+  return all;
+}
+
 }  // namespace ostraka::wal

@@ -18,6 +18,8 @@
 #include "port/file_system.h"
 #include "port/log_store.h"
 
+#include <array>
+#include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -26,6 +28,16 @@
 #include <vector>
 
 namespace ostraka::wal {
+
+// How long the durable writes took, from their submission to their completion on the reactor.
+struct SyncDurations {
+  // Bucket i counts the writes of less than 2^i ms that no earlier bucket counts. The last bucket
+  // has no upper bound.
+  static constexpr std::size_t kBuckets = 15;
+
+  std::array<std::uint64_t, kBuckets> counts = {};
+  base::Duration sum;
+};
 
 struct Options {
   std::string folder = "wal";
@@ -95,6 +107,7 @@ class Wal final : public port::LogStore {
              const protocol::HardState& hard_state) override;
   [[nodiscard]] std::uint64_t pinned_bytes(model::ShardId shard) const override;
   [[nodiscard]] port::LogStoreStats stats() const override;
+  [[nodiscard]] SyncDurations sync_durations() const;
 
  private:
   Wal() = default;

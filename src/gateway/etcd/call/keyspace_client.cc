@@ -178,6 +178,7 @@ class KeyspaceClient::Impl : public std::enable_shared_from_this<Impl> {
     ReadMode mode = ReadMode::leader;
     std::int64_t revision_min = 0;  // for a serializable read
     bool was_standby = false;       // when a linearizable read was sent
+    bool is_pending_write = false;
   };
 
   struct Ticket final : PendingOperation {
@@ -206,6 +207,8 @@ class KeyspaceClient::Impl : public std::enable_shared_from_this<Impl> {
 
   void submit(Request& request) {
     ++(request.read_only ? stats_.reads : stats_.writes);
+    request.is_pending_write = !request.read_only;
+    stats_.pending_writes += request.is_pending_write ? 1 : 0;
     session_for(request).submit(request);
   }
 
@@ -260,6 +263,7 @@ class KeyspaceClient::Impl : public std::enable_shared_from_this<Impl> {
   }
 
   void deliver(Request& request) {
+    stats_.pending_writes -= request.is_pending_write ? 1 : 0;
     if (request.read_session != nullptr && idle_read_sessions_.size() < kIdleReadSessionsMax) {
       idle_read_sessions_.push_back(std::move(request.read_session));
     }

@@ -64,6 +64,7 @@ class LogStream {
              const protocol::HardState& hard_state);
   [[nodiscard]] std::uint64_t pinned_bytes(model::ShardId shard) const;
   void add_stats(port::LogStoreStats& stats) const;
+  [[nodiscard]] const SyncDurations& sync_durations() const { return counters_.sync_durations; }
 
  private:
   enum class Kind : std::uint8_t { write, reset, start_after, copy };
@@ -98,6 +99,7 @@ class LogStream {
   // The batch in flight, and what its completion affects.
   struct InFlightBatch {
     bool active = false;
+    base::Instant submitted_at;
     std::uint64_t floor = 0;
     std::vector<StreamShard*> shards;
     std::uint32_t copies = 0;
@@ -186,6 +188,7 @@ class LogStream {
   struct Counters {
     std::uint64_t syncs = 0;
     std::uint64_t bytes_written = 0;
+    SyncDurations sync_durations;
   } counters_;
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };

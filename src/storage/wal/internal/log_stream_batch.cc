@@ -4,6 +4,7 @@
 #include "storage/wal/internal/log_stream.h"
 
 #include <algorithm>
+#include <bit>
 #include <utility>
 
 namespace ostraka::wal {
@@ -221,6 +222,7 @@ void LogStream::submit() {
 }
 
 void LogStream::start_io() {
+  in_flight_.submitted_at = executor_.now();
   executor_.write_durably(options_.first_lane + kFirstStreamLane + format_.stream, io_->write,
                           [this, io = io_, alive = alive_] {
                             if (*alive) {
@@ -237,6 +239,11 @@ void LogStream::finish_io() {
   if (status.has_value() || (planted(base::PlantedBug::wal_sync_error_ignored) &&
                              status.error().code == base::ErrorCode::io_error)) {
     ++counters_.syncs;
+    const base::Duration took = executor_.now() - in_flight_.submitted_at;
+    const auto bucket = static_cast<std::size_t>(
+        std::bit_width(static_cast<std::uint64_t>(took.as_milliseconds())));
+    ++counters_.sync_durations.counts[std::min(bucket, SyncDurations::kBuckets - 1)];
+    counters_.sync_durations.sum = counters_.sync_durations.sum + took;
     timers_.backoff = options_.retry_min;
     complete_batch();
     return;
