@@ -20,6 +20,7 @@ function(ostraka_process_test name)
 endfunction()
 
 ostraka_process_test(smoke)
+ostraka_process_test(soak_series)
 ostraka_process_test(start)
 ostraka_process_test(stop)
 ostraka_process_test(service)
