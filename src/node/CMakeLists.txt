@@ -184,6 +184,7 @@ ostraka_module(
     tests/fixtures/leaderless_world_test.h
     tests/lifecycle/limits_test.cc
     tests/lifecycle/log_scrub_test.cc
+    tests/lifecycle/long_periods_test.cc
     tests/txn/locking_transactions_test.cc
     tests/membership/discovery_test.cc
     tests/membership/lagging_leader_test.cc

@@ -21,6 +21,7 @@ endfunction()
 
 ostraka_process_test(smoke)
 ostraka_process_test(soak_series)
+ostraka_process_test(soak_months)
 ostraka_process_test(start)
 ostraka_process_test(stop)
 ostraka_process_test(service)
@@ -162,6 +163,7 @@ if(TEST process.expiry)
   add_library(clock_shift SHARED clock_shift.cc)
   set_property(TEST process.backup_faults process.clock_fence process.expiry process.tls_rotation
                     process.commit_wait process.transactions process.ten_minutes
+                    process.soak_months
                APPEND PROPERTY ENVIRONMENT "OSTRAKA_CLOCK_LIBRARY=$<TARGET_FILE:clock_shift>")
 endif()
 
