@@ -1,5 +1,5 @@
 """The cluster of a soak run, its standby and its second site: on loopback and on the real disk,
-with default settings except for retention periods."""
+with default settings except for retention periods and the sizes of caches."""
 
 import pathlib
 import time
@@ -11,10 +11,13 @@ from nemesis_cluster import GONE, JOINING, NemesisCluster
 from nemesis_sites import COUNTERS, DATABASE, SecondSite
 from nemesis_standby import Standby
 from nemesis_store import NAME as STORE_NAME, Store
-from standbys import differences
+from standbys import addresses, differences
 
 RETENTION = "5m"  # of everything that has one, so that the warm-up reaches it
 SCHEDULE = ("--backup-every", "1m", "--backup-keep", RETENTION, "--backup-continuous", RETENTION)
+# A light load takes days to fill the default caches, and until then they grow as a leak does.
+CACHES = ("--cache-mb", "4", "--block-cache-mb", "8", "--store-cache-mb", "8",
+          "--store-memory-mb", "8")
 COLD = Keyspace("cold", 22, ("--storage", "shared", "--store", STORE_NAME, "--shards", 2), True)
 # Nobody compacts this one. The clients of nemesis_etcd.py have the keyspace `etcd` to themselves.
 BULK_ETCD = "bulk"
@@ -41,7 +44,7 @@ class SoakCluster(NemesisCluster):
         node = self.add_node(f"n{len(self.nodes) + 1}")
         node.etcd, node.bulk_etcd = free_ports(2)
         node.flags = ["--etcd", f"{node.host}:{node.etcd},{BULK_ETCD}={node.host}:{node.bulk_etcd}",
-                      "--backup-dir", str(self.backups), *SCHEDULE]
+                      "--backup-dir", str(self.backups), *SCHEDULE, *CACHES]
         node.state, node.killed, node.draining = JOINING, True, False
         return node
 
@@ -60,7 +63,20 @@ class SoakCluster(NemesisCluster):
         print(time.strftime("%T"), text, flush=True)
 
 
+def shrink_caches(node):
+    at = node.flags.index("--cache-mb")
+    node.flags[at:at + 2] = CACHES
+
+
 class SoakStandby(Standby):
+    def follow(self):
+        """Returns the refusal, or None."""
+        if refusal := super().follow():
+            return refusal
+        code, output = self.cluster.admin(self.node, "standby", "follow", "--retention", RETENTION,
+                                          "--of", addresses(self.cluster), "--no-wait")
+        return output if code else None
+
     def difference(self, member):
         return super().difference(member) or differences(member, self.node, [COLD.database])
 

@@ -15,7 +15,7 @@ from nemesis_checks import Checks
 from nemesis_cluster import Violation
 from nemesis_etcd import EtcdWorkload
 from program import FAILED, UNREACHABLE
-from soak_cluster import BULK_ETCD, COLD, RETENTION, SoakSite, SoakStandby
+from soak_cluster import BULK_ETCD, COLD, RETENTION, SoakSite, SoakStandby, shrink_caches
 
 PATIENCE = 300  # seconds for a check, which may have to outlast a fault
 LEDGER_KEYS = 200  # when a ledger has this many, they are checked and the older half is deleted
@@ -71,6 +71,8 @@ class SoakLoad:
         self.etcd = EtcdWorkload(cluster, self.checks)
         self.standby = SoakStandby(cluster, self.checks, [self.bank])
         self.site = SoakSite(cluster, self.checks)
+        shrink_caches(self.standby.node)
+        shrink_caches(self.site.node)
         self.numbers = itertools.count()
         self.done = collections.Counter()  # successful steps, by client
 

@@ -4,7 +4,10 @@ The first quarter of the run is warm-up, and the rest is cut into three equal wi
 level is its 10th percentile: logs, compactions and backups rise and fall, but only a leak lifts
 their troughs. A series grows if its level rises by more than its tolerance from each window to the
 next, or if the last level is more than the tolerance above one and a half times both others. So a
-single small step passes, such as one more log segment."""
+single small step passes.
+
+The write-ahead log grows in steps of 64 MiB until it has its history of 128 MiB, which can take a
+lightly loaded node longer than the run. Its level only has to stay below a limit."""
 
 import collections
 import csv
@@ -14,6 +17,7 @@ WINDOWS = 3
 # By the end of the series' name: the tolerance is this share of the level, plus this amount.
 TOLERANCES = {"rss_mb": (0.01, 1), "disk_mb": (0.02, 1), "fds": (0, 2), "threads": (0, 1),
               "ms": (0.2, 0.5)}
+WAL_MB_MAX = 450  # the 256 MiB that a shard may pin, and three more segments
 
 Verdict = collections.namedtuple("Verdict", "name levels grows")
 
@@ -34,6 +38,8 @@ def judge(name, points):
     levels = levels_of(points)
     if levels is None:
         return Verdict(name, [], True)
+    if name.endswith("wal_mb"):
+        return Verdict(name, levels, levels[-1] > WAL_MB_MAX)
     share, amount = next(each for unit, each in TOLERANCES.items() if name.endswith(unit))
     tolerance = share * levels[0] + amount
     keeps_rising = all(later - earlier > tolerance for earlier, later in zip(levels, levels[1:]))

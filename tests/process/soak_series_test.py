@@ -45,6 +45,8 @@ def main():
     check_memory_and_disk(rng)
     check_descriptors_and_threads(rng)
     check_latency(rng)
+    assert not grows("n1_wal_mb", lambda minute: 129 + 64 * min(4, minute // 20))
+    assert grows("n1_wal_mb", lambda minute: 129 + 64 * (minute // 10))  # is never truncated
     assert judge("n1_fds", [(1, 100), (120, 100)]).grows, "missing samples must not pass"
     print("ok")
 

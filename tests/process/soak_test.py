@@ -38,10 +38,12 @@ def disk_mb(folder):
 def resources(node):
     process = pathlib.Path(f"/proc/{node.process.pid}")
     status = dict(line.split(":", 1) for line in (process / "status").read_text().splitlines())
+    log_mb = disk_mb(node.folder / "wal")
     return {f"{node.name}_rss_mb": int(status["VmRSS"].split()[0]) / 1024,
             f"{node.name}_fds": len(os.listdir(process / "fd")),
             f"{node.name}_threads": int(status["Threads"]),
-            f"{node.name}_disk_mb": disk_mb(node.folder)}
+            f"{node.name}_disk_mb": disk_mb(node.folder) - log_mb,
+            f"{node.name}_wal_mb": log_mb}
 
 
 class Faults:
