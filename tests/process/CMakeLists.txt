@@ -223,14 +223,20 @@ endif()
 # Data directories and the program of a release: tests/released, OSTRAKA_RELEASED.
 ostraka_process_test(released_data)
 ostraka_process_test(released_keyspaces)
+ostraka_process_test(released_keyspaces_full)
+ostraka_full_only(process.released_keyspaces_full)
 ostraka_process_test(released_features)
+ostraka_process_test(released_version6)
 ostraka_process_test(upgrade)
 ostraka_process_test(upgrade_links)
 ostraka_process_test(two_programs)
 ostraka_process_test(downgrade)
 if(TEST process.released_features)
-  set_property(TEST process.released_features APPEND
+  set_property(TEST process.released_features process.released_version6 APPEND
                PROPERTY ENVIRONMENT "OSTRAKA_CLOCK_LIBRARY=$<TARGET_FILE:clock_shift>")
+  # Their archives have the same stored addresses.
+  set_tests_properties(process.released_keyspaces process.released_keyspaces_full
+                       PROPERTIES RESOURCE_LOCK released_addresses)
 endif()
 
 # The same under the other replication engines.

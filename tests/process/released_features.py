@@ -23,6 +23,25 @@ STREAM = "ostraka:changes:orders"
 YEAR_2100_MS = 4_102_444_800_000
 KEY_FILE = "master.key"
 STORE_FLAGS = ("--store-flush-after", "1s")
+PARTS = ["a", "b", "c"]  # of new archives; small, because encrypted data does not compress
+
+
+def tool_in(folder, node, *words, redis=False):
+    """Runs the command-line tool of the node's own release."""
+    endpoint = f"{node.host}:{node.redis if redis else node.http}"
+    return subprocess.run([node.program, *map(str, words), "--endpoint", endpoint],
+                          capture_output=True, text=True, cwd=folder, check=False,
+                          timeout=HANG_SECONDS)
+
+
+def order_in(folder, node, *words, redis=False):
+    """Repeats a command that is refused during an election or before a version is raised."""
+    def output():
+        done = tool_in(folder, node, *words, redis=redis)
+        assert done.returncode != USAGE, done
+        print(done.stderr if done.returncode else "", end="", flush=True)
+        return done.returncode == 0 and [done.stdout]
+    return wait_until(output, f"{words} succeeds")[0]
 
 
 class Deployment(contextlib.ExitStack):
@@ -56,22 +75,8 @@ class Deployment(contextlib.ExitStack):
         for node in self.nodes:
             node.kill()
 
-    def tool(self, cluster, *words, redis=False):
-        """Runs the command-line tool of the cluster's own release."""
-        node = cluster.nodes[0]
-        endpoint = f"{node.host}:{node.redis if redis else node.http}"
-        return subprocess.run([node.program, *map(str, words), "--endpoint", endpoint],
-                              capture_output=True, text=True, cwd=self.folder, check=False,
-                              timeout=HANG_SECONDS)
-
     def order(self, cluster, *words, redis=False):
-        """Repeats a command that is refused during an election or before a version is raised."""
-        def output():
-            done = self.tool(cluster, *words, redis=redis)
-            assert done.returncode != USAGE, done
-            print(done.stderr if done.returncode else "", end="", flush=True)
-            return done.returncode == 0 and [done.stdout]
-        return wait_until(output, f"{words} succeeds")[0]
+        return order_in(self.folder, cluster.nodes[0], *words, redis=redis)
 
     def add_store(self, cluster, folder):
         (self.folder / folder).mkdir(exist_ok=True)
@@ -129,9 +134,15 @@ class Deployment(contextlib.ExitStack):
         self.write_carts(part)  # a cluster accepts no writes while it is a standby
 
 
+def field_count(part):
+    """Too many to be stored inline in the key's record."""
+    return 130 if part in PARTS else 600
+
+
 def writes(part):
+    fields = (word for i in range(field_count(part)) for word in (f"f{i}", part))
     return [("SET", f"text:{part}", part * 2000, "PXAT", YEAR_2100_MS),
-            ("HSET", f"hash:{part}", *(word for i in range(600) for word in (f"f{i}", part))),
+            ("HSET", f"hash:{part}", *fields),
             ("SET", "last", part), ("SET", f"deleted:{part}", 1), ("DEL", f"deleted:{part}")]
 
 
@@ -165,7 +176,8 @@ def check_followed(cluster, parts):
         for part in parts:
             found = as_text(ask(cluster.nodes[-1], database, ("GET", f"text:{part}"),
                                 ("PEXPIRETIME", f"text:{part}"), ("HVALS", f"hash:{part}")))
-            assert found == [part * 2000, YEAR_2100_MS, [part] * 600], (database, part)
+            expected = [part * 2000, YEAR_2100_MS, [part] * field_count(part)]
+            assert found == expected, (database, part)
     expected = {f"/{part}/{kind}": (part, kind == "leased")
                 for part in parts for kind in ("leased", "plain")}
     wait_until(lambda: etcd_keys(cluster) == expected, "the etcd keyspace has its keys")
@@ -185,8 +197,8 @@ def changed_keys(cluster, after):
     return {dict(zip(fields[::2], fields[1::2]))["key"] for _, fields in entries}
 
 
-def stream_end(cluster):
-    info = as_text(ask(cluster.nodes[0], ORDERS, ("XINFO", "STREAM", STREAM)))[0]
+def stream_end(cluster, database=ORDERS, stream=STREAM):
+    info = as_text(ask(cluster.nodes[0], database, ("XINFO", "STREAM", stream)))[0]
     return info[info.index("last-generated-id") + 1]
 
 

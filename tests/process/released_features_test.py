@@ -53,9 +53,11 @@ def check_restore(deployment, offset, parts, *words):
         return has_carts(cluster, parts)
 
 
-def check_etcd_revisions(deployment, offset):
-    """The release may have restored its backup before, at a revision of 16 digits."""
-    for flags, digits in (((), 16), (("--etcd-short-revisions",), 14)):
+def check_etcd_revisions(deployment, offset, cluster_version):
+    """A release before cluster version 6 may have restored its backup before, at a revision of 16
+    digits."""
+    by_default = 16 if cluster_version < 6 else 14
+    for flags, digits in (((), by_default), (("--etcd-short-revisions",), 14)):
         with EtcdCluster(1) as cluster:
             set_clocks(cluster.nodes, offset, deployment.folder)
             cluster.start_all()
@@ -74,6 +76,7 @@ def check_archive(archive):
         parts = list(content["parts"])
         deployment.start()
         check(deployment, content, parts)
+        released_version = version(deployment.primary)
         parts.append("opened")
         deployment.write(parts[-1])
         check(deployment, content, parts)
@@ -93,7 +96,7 @@ def check_archive(archive):
         # The latest point builds on the points of the release.
         assert check_restore(deployment, offset, parts, *ENCRYPTED)
         check_restore(deployment, offset, parts[:2], "continuous", "--at", content["between_ms"])
-        check_etcd_revisions(deployment, offset)
+        check_etcd_revisions(deployment, offset, released_version)
 
 
 def main():

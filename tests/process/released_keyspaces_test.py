@@ -10,6 +10,7 @@ from harness import Cluster, wait_until
 from program import begin, end, tool
 from released_data_test import ARCHIVES, restart, unpack, version
 
+NAMES = ("raft", "multi-paxos", "zab", "backup")
 DEFINITION = ("name", "database", "partition", "replicas", "replication", "mode", "sync",
               "read_quorum", "write_quorum", "conflict", "history_ms", "commit_wait_ms", "reads")
 
@@ -104,8 +105,14 @@ def check_backup(archive):
         overwrite(cluster.nodes[2], content, "restored")
 
 
-def main():
-    archives = sorted(set(ARCHIVES.glob("*/*.tar.xz")) - set(ARCHIVES.glob("*/features.tar.xz")))
+def is_quick(archive):
+    """Whether the default run has time for it. released_keyspaces_full_test.py opens the others."""
+    return archive.parent.name == "193cafaf" or archive.name == "raft.tar.xz"
+
+
+def main(quick=True):
+    archives = sorted(each for name in NAMES for each in ARCHIVES.glob(f"*/{name}.tar.xz")
+                      if is_quick(each) == quick)
     assert archives, f"{ARCHIVES} holds no data with keyspaces"
     for archive in archives:
         (check_backup if archive.name == "backup.tar.xz" else check_directories)(archive)

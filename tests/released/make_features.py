@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Makes test data with the features of cluster versions 4 and 5, for later releases.
 
-    tests/released/make_features.py --binary PATH/ostraka --release 6a61a0fe
+    tests/released/make_features.py --binary PATH/ostraka --release 0.3.0
 
 writes tests/released/RELEASE/features.tar.xz. README.md says what is in it;
 tests/process/released_features_test.py opens it.
@@ -19,10 +19,8 @@ sys.path.insert(0, str(HERE.parent / "process"))
 
 from backups import ask  # noqa: E402: found by the line above
 from make_data import pack  # noqa: E402
-from released_features import KEY_FILE, ORDERS, STREAM, Deployment, stream_end  # noqa: E402
+from released_features import KEY_FILE, ORDERS, PARTS, STREAM, Deployment, stream_end  # noqa: E402
 from shared_storage_test import wait_until_flushed  # noqa: E402
-
-PARTS = ["first", "second", "third"]
 
 
 def back_up(deployment: Deployment) -> None:
@@ -62,7 +60,7 @@ def fill(deployment: Deployment) -> dict[str, object]:
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__.split("\n", maxsplit=1)[0])
     parser.add_argument("--binary", required=True, help="the program of the release")
-    parser.add_argument("--release", required=True, help="short name of its commit")
+    parser.add_argument("--release", required=True, help="its version")
     arguments = parser.parse_args()
     os.environ["OSTRAKA_BINARY"] = os.path.abspath(arguments.binary)
     (HERE / arguments.release).mkdir(exist_ok=True)

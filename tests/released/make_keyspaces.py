@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Makes data directories and a backup with every kind of keyspace, as test data for later releases.
 
-    tests/released/make_keyspaces.py --binary PATH/ostraka --release 193cafaf
+    tests/released/make_keyspaces.py --binary PATH/ostraka --release 0.3.0
 
 writes tests/released/RELEASE/ENGINE.tar.xz and backup.tar.xz. README.md says what is in them;
 tests/process/released_keyspaces_test.py opens them.
@@ -41,7 +41,7 @@ LEADERLESS = {
     23: "latest --replication leaderless --conflict last-writer-wins",
 }
 LIBRARY = "#!lua name=kept\nredis.register_function('answer', function() return 42 end)"
-MANY = 600  # elements; too many to be stored inline in the key's record
+MANY = 130  # elements; too many to be stored inline in the key's record
 
 Command = tuple[object, ...]
 
@@ -66,7 +66,7 @@ def collections(part: str) -> tuple[list[Command], list[Command]]:
         writes += [("HSET", h, *(word for name in names for word in (name, name.upper()))),
                    ("RPUSH", li, *names), ("SADD", s, *names),
                    ("ZADD", z, *(word for i, name in enumerate(names) for word in (i / 2, name))),
-                   *(("XADD", x, f"{i + 1}-0", "field", name) for i, name in enumerate(names[:30])),
+                   *(("XADD", x, f"{i + 1}-0", "field", name) for i, name in enumerate(names[:5])),
                    ("XGROUP", "CREATE", x, "group", 0),
                    ("XREADGROUP", "GROUP", "group", "reader", "COUNT", 2, "STREAMS", x, ">")]
         reads += [("HLEN", h), ("HMGET", h, *names), ("LRANGE", li, 0, -1), ("SMEMBERS", s),
@@ -79,8 +79,14 @@ def collections(part: str) -> tuple[list[Command], list[Command]]:
                     ("MGET", *both)]
 
 
+def keyspaces() -> dict[int, str]:
+    """Only consensus keyspaces depend on the engine, so the other kinds are kept once."""
+    return {database: words for database, words in (WITH_A_LOG | LEADERLESS).items()
+            if harness.ENGINE == ENGINES[0] or "--replication" not in words}
+
+
 def write(node: harness.Node, part: str, reads: dict[int, list[Command]]) -> None:
-    for database in (WHOLE, CUT, *WITH_A_LOG, *LEADERLESS):
+    for database in (WHOLE, CUT, *keyspaces()):
         writes, shown = strings(part)
         if database in LEADERLESS:
             writes += [("OSTRAKA.PUT", f"cart:{part}", item, "") for item in ("milk", "eggs")]
@@ -111,7 +117,7 @@ def fill(cluster: harness.Cluster, backup: pathlib.Path) -> dict[str, object]:
     reads: dict[int, list[Command]] = {}
     cluster.start_all()
     wait_for_backups(cluster)
-    for database, words in (WITH_A_LOG | LEADERLESS).items():
+    for database, words in keyspaces().items():
         order(node, "keyspace", "create", *words.split(), "--db", database)
     write(node, "first", reads)
     ask(node, WHOLE, ("FUNCTION", "LOAD", "REPLACE", LIBRARY))
@@ -153,9 +159,9 @@ def make(engine: str, out: pathlib.Path) -> None:
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__.split("\n", maxsplit=1)[0])
     parser.add_argument("--binary", required=True, help="the program of the release")
-    parser.add_argument("--release", required=True, help="short name of its commit")
+    parser.add_argument("--release", required=True, help="its version")
     arguments = parser.parse_args()
-    os.environ["OSTRAKA_BINARY"] = arguments.binary
+    os.environ["OSTRAKA_BINARY"] = os.path.abspath(arguments.binary)
     (HERE / arguments.release).mkdir(exist_ok=True)
     for engine in ENGINES:
         make(engine, HERE / arguments.release)
