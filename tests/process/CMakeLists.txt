@@ -172,7 +172,7 @@ if(TEST process.expiry)
   add_library(clock_shift SHARED clock_shift.cc)
   set_property(TEST process.backup_faults process.clock_fence process.expiry process.tls_rotation
                     process.commit_wait process.transactions process.ten_minutes
-                    process.soak_months
+                    process.soak_months process.health
                APPEND PROPERTY ENVIRONMENT "OSTRAKA_CLOCK_LIBRARY=$<TARGET_FILE:clock_shift>")
 endif()
 

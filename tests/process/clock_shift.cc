@@ -1,6 +1,6 @@
-// Preloaded into a server to shift its clocks. OSTRAKA_CLOCK_SHIFT names a file with two 64-bit
+// Preloaded into a server to shift its clocks. CLOCK_SHIFT_FILE names a file with two 64-bit
 // integers, which may change at any time: the nanoseconds added to the wall clock and to the
-// monotonic clock.
+// monotonic clock. The name has no prefix OSTRAKA_, so that the server's children inherit it.
 #include <fcntl.h>
 #include <sys/mman.h>
 #include <sys/syscall.h>
@@ -20,7 +20,7 @@ struct Shift {
 };
 
 const Shift* open_shift() {
-  const char* path = std::getenv("OSTRAKA_CLOCK_SHIFT");
+  const char* path = std::getenv("CLOCK_SHIFT_FILE");
   const int file = path == nullptr ? -1 : ::open(path, O_RDONLY | O_CLOEXEC);
   if (file < 0) {
     std::abort();  // without the shift, a test would pass vacuously

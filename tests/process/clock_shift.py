@@ -19,7 +19,7 @@ class ClockShift:
             file.write(bytes(16))
         with open(path, "r+b") as file:
             self.memory = mmap.mmap(file.fileno(), 16)
-        node.prefix = ["env", f"LD_PRELOAD={library}", f"OSTRAKA_CLOCK_SHIFT={path}"]
+        node.prefix = ["env", f"LD_PRELOAD={library}", f"CLOCK_SHIFT_FILE={path}"]
 
     def _set(self, offset, seconds):
         struct.pack_into("=q", self.memory, offset, int(seconds * 1e9))

@@ -1,11 +1,16 @@
 """`ostraka status --check` on real nodes: a full database, an unreachable store, failing backups
-and a killed node are each reported, and the report clears after the repair."""
+and a killed node are each reported, and the report clears after the repair. So is a backup that
+hangs or is killed."""
 
+import contextlib
 import itertools
 import json
+import os
 import pathlib
+import signal
 
 from backups import wait_for_backups
+from clock_shift import ClockShift
 from harness import Cluster, wait_until
 from program import FAILED, order, tool
 
@@ -52,7 +57,38 @@ def check_killed_node(cluster):
     cluster.nodes[2].start()
 
 
+def signal_backups(folder, number):
+    """Signals the processes that write a backup into the folder."""
+    for process in pathlib.Path("/proc").glob("[0-9]*"):
+        with contextlib.suppress(OSError):
+            if f"create\0{folder}\0".encode() in (process / "cmdline").read_bytes():
+                os.kill(int(process.name), number)
+
+
+def check_stuck_and_killed_backups():
+    with Cluster(1) as cluster:
+        node, folder = cluster.nodes[0], pathlib.Path(cluster.folder, "backups")
+        node.flags += ["--backup-dir", str(folder), "--backup-every", "1s"]
+        clock, hours = ClockShift(node), itertools.count(2)
+        node.start()
+        wait_until(lambda: b"scheduled backup: " in node.output(), "a backup is complete")
+
+        def reports(kind, number, text):
+            signal_backups(folder, number)
+            return any(each["kind"] == kind and text in each["summary"]
+                       for each in node.admin("health")["findings"])
+
+        def reports_age():
+            clock.set_wall(next(hours) * 3600)
+            return reports("backup_too_old", signal.SIGSTOP, "The last complete backup")
+        wait_until(reports_age, "the stuck backup is reported")
+        wait_until(lambda: reports("backups_failing", signal.SIGKILL, "signal 9"),
+                   "the killed backup is reported")
+        wait_until_healthy(node)
+
+
 def main():
+    check_stuck_and_killed_backups()
     with Cluster(3) as cluster:
         store, backups = (pathlib.Path(cluster.folder, name) for name in ("store", "backups"))
         store.mkdir()

@@ -67,6 +67,9 @@ void BackupSchedule::finish(base::Instant now, const web_console::BackupJob& job
   } else {
     ++failures_;
     last_error_ = last_lines_of(job.output);
+    if (last_error_.empty()) {
+      last_error_ = "no error message";  // an empty error would count as a success
+    }
     if (constexpr std::string_view kProgram = "ostraka: "; last_error_.starts_with(kProgram)) {
       last_error_.erase(0, kProgram.size());
     }

@@ -73,6 +73,7 @@ void ChildProcess::run(Command command) {
     ::close(ends[1]);
   }
   bool succeeded = false;
+  std::string ending;
   if (error == 0) {
     {
       const std::lock_guard lock(mutex_);
@@ -88,6 +89,10 @@ void ChildProcess::run(Command command) {
       reaped = ::waitpid(process, &status, 0);
     } while (reaped < 0 && errno == EINTR);
     succeeded = reaped == process && WIFEXITED(status) && WEXITSTATUS(status) == 0;
+    // Such a process, for example one that ran out of memory, could not print its own error.
+    if (reaped == process && WIFSIGNALED(status)) {
+      ending = "the process was killed by signal " + std::to_string(WTERMSIG(status)) + "\n";
+    }
   }
   if (ends[0] >= 0) {
     ::close(ends[0]);
@@ -96,6 +101,7 @@ void ChildProcess::run(Command command) {
   if (error != 0) {
     state_.output = "cannot start a process: " + std::generic_category().message(error);
   }
+  state_.output += ending;
   state_.succeeded = succeeded;
 }
 
