@@ -31,6 +31,8 @@ constexpr const char* kPrimaryWentBack =
     "standby's newer data, promote the standby. To discard that data";
 // Longer than an election.
 constexpr base::Duration kStalledAfter = base::Duration::seconds(3);
+// How long a node of the primary may take to learn of a new pairing or term.
+constexpr base::Duration kPairingSpread = base::Duration::seconds(2);
 constexpr const char* kCopyAgainAdvice = ": copy again with 'standby follow --discard'";
 
 using ShardsByPlace = std::map<std::pair<model::KeyspaceId, std::string>, model::ShardId>;
@@ -134,6 +136,7 @@ class Follower::Impl {
   };
 
   const FollowerDependencies dependencies_;
+  const base::Instant created_at_ = dependencies_.executor.now();
   cluster::RateLimitedLog log_;
   std::move_only_function<void(base::Error)> on_failed_;
   OnDone on_stopped_;
@@ -171,6 +174,10 @@ class Follower::Impl {
 };
 
 void Follower::Impl::note_error(std::string& place, const base::Error& error) {
+  if (error.code == base::ErrorCode::identity_mismatch &&
+      dependencies_.executor.now() < created_at_ + kPairingSpread) {
+    return;
+  }
   place = error.to_string();
   log_.write(cluster::LogLevel::warning, "standby: " + place);
 }

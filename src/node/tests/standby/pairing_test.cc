@@ -15,6 +15,20 @@ using ::testing::StartsWith;
 
 using PairingTest = RolesTest;
 
+TEST_F(PairingTest, ANodeOfThePrimaryThatLagsCausesNoErrorButADetachDoes) {
+  start_cluster("a", 3);
+  start_cluster("b", 1);
+  const std::string leader = leader_of("a");
+  const std::string lagging = leader == "a1" ? "a2" : "a1";
+  fabric_.set_latency(leader, lagging, Duration::milliseconds(100));
+  ASSERT_EQ(refusal(order("b", "follow", {{"of", {lagging + ":6", leader + ":6"}}})), "accepted");
+  ASSERT_TRUE(reaches("b", "following"));
+  EXPECT_EQ(log_count("b", "not paired"), 0U);
+
+  ASSERT_EQ(order("a", "detach")["state"], "unpaired");
+  EXPECT_TRUE(run_until([this] { return status("b").dump().contains("not paired"); }));
+}
+
 TEST_F(PairingTest, ErasesNothingWithoutTheFlagOrBeforeThePrimaryAccepts) {
   for (const char* cluster : {"a", "b", "c"}) {
     start_cluster(cluster, 1);
