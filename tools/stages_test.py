@@ -93,6 +93,14 @@ class Stages(unittest.TestCase):
         self.assertRegex(calls[-1], "^ostraka sim .*--scenario all")
         self.assertEqual(done.returncode, 0)
 
+    def test_a_share_of_the_long_simulation_has_at_least_one_seed_of_each_kind(self):
+        with checkout() as folder:
+            (folder / "src/sim/scenarios").mkdir(parents=True)
+            (folder / "src/sim/scenarios/a.scn").write_text("random faults\n")
+            _, calls = run_in(folder, "--full", "--stage", "simulation",
+                              "--simulation-percent", "1")
+        self.assertEqual(re.findall(r"--runs (\d+)", "\n".join(calls)), ["2", "200", "1", "1", "1"])
+
     def test_a_failed_build_or_test_fails_the_stage(self):
         for tool in ("cmake", "cost.py"):
             self.assertEqual(run("--stage", "cost", failing=tool)[0].returncode, 1, tool)
@@ -101,7 +109,8 @@ class Stages(unittest.TestCase):
         for options in (["--stage"], ["--stage", "nothing"], ["--stage", "tsan"],
                         ["--stage", "cost alone"], ["--quick", "--full"], ["cost"],
                         ["--seeds", "5"], ["--campaign", "--seeds"], ["--campaign", "--full"],
-                        ["--campaign", "--seeds", "many"], ["--full", "--restart"]):
+                        ["--campaign", "--seeds", "many"], ["--full", "--restart"],
+                        ["--simulation-percent", "10"], ["--full", "--simulation-percent", "0"]):
             done, calls = run(*options)
             self.assertEqual((done.returncode, calls), (2, []), options)
 

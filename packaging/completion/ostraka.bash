@@ -22,7 +22,7 @@ _ostraka() {
     'scan') words='--any --cacert --cert --consistency --db --endpoint --from --help --key --lease --limit --password --password-file --plan --raw --renew --reverse --tls --to --user --values --wait-timeout' ;;
     'txn') words='--at --cacert --cert --db --endpoint --help --key --locking --password --password-file --readonly --snapshot --tls --user' ;;
     'changes') words='--cacert --cert --endpoint --format --from --help --initial --key --keyed --lease --password --password-file --tls --until-now --user --wait-timeout' ;;
-    'import') words='--all-endpoints --cacert --cert --db --endpoint --etcd-max-request-bytes --finish --follow --help --key --keyspace --one-node --password --password-file --replace --source-cacert --source-cert --source-key --spool --tls --user' ;;
+    'import') words='--all-endpoints --cacert --cert --db --endpoint --etcd-max-request-bytes --finish --follow --help --key --keyspace --no-users --one-node --password --password-file --replace --skip-module-values --source-cacert --source-cert --source-key --spool --tls --user --users' ;;
     'export') words='--cacert --cert --db --endpoint --force --format --help --key --lease --parallel --password --password-file --target --tls --user --wait-timeout' ;;
     'keyspace') words='--help alter create drop list replace show top' ;;
     'keyspace list') words='--cacert --cert --endpoint --help --json --key --password --password-file --tls --user' ;;
