@@ -95,7 +95,11 @@ class RunningEtcdCopy {
   }
 
   void count_leased_key(std::int64_t lease, std::int64_t change) {
-    if (lease != 0 && (keys_by_lease_[lease] += change) == 0) {
+    if (lease == 0) {
+      return;
+    }
+    keys_by_lease_[lease] += change;
+    if (keys_by_lease_[lease] == 0) {
       keys_by_lease_.erase(lease);
     }
   }

@@ -29,7 +29,7 @@ constinit const etcd::Schema WatchLine::kSchema = {{etcd::field<&WatchLine::resu
 
 }  // namespace
 
-void EtcdChanges::drop_watch(std::string problem) {
+void EtcdChanges::drop_watch(const std::string& problem) {
   problem_ = console::printable(problem.substr(0, 300));
   watch_.reset();
   unparsed_.clear();

@@ -35,7 +35,7 @@ class EtcdChanges {
 
   [[nodiscard]] base::Status receive();
   [[nodiscard]] base::Status take_response(base::ByteView line);
-  void drop_watch(std::string problem);
+  void drop_watch(const std::string& problem);
 
   EtcdGateway& gateway_;
   std::int64_t revision_;

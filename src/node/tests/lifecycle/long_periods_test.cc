@@ -21,7 +21,8 @@ class LongPeriods : public RedisWorldTest {
  protected:
   static constexpr Duration kBeforeTheLimit = Duration::seconds(20);
 
-  void SetUp() override {}
+  void SetUp() override {}  // a test may move the clocks first
+  void set_up_cluster() { RedisWorldTest::SetUp(); }
 
   void pass(Duration span) { scheduler_.run_until(scheduler_.now() + span); }
   Duration monotonic() { return machines_[0]->clock.local(scheduler_.now()) - base::Instant(); }
@@ -47,7 +48,7 @@ class LongPeriods : public RedisWorldTest {
   void expect_no_trouble_at(Duration limit) {
     const base::Instant crossing = scheduler_.now() + limit;
     pass(limit - kBeforeTheLimit);
-    ASSERT_NO_FATAL_FAILURE(RedisWorldTest::SetUp());
+    ASSERT_NO_FATAL_FAILURE(set_up_cluster());
     create(R"("name":"chained","database":19,"replication":"chain","shards":1)");
     create(R"("name":"carts","database":23,"replication":"leaderless")");
     scheduler_.run_until(crossing - Duration::seconds(3));
@@ -104,7 +105,7 @@ TEST_F(LongPeriods, TheWallClockPasses2106) {
 TEST_F(LongPeriods, HistoryChangesAndKeysLastForTheirThirtyDaysAndThenGo) {
   using ::testing::HasSubstr;
   using ::testing::Not;
-  ASSERT_NO_FATAL_FAILURE(RedisWorldTest::SetUp());
+  ASSERT_NO_FATAL_FAILURE(set_up_cluster());
   const std::int64_t month_ms = (kWholeDay * 30).as_milliseconds();
   const std::string body =
       fmt::format(R"({{"name":"o","history_ms":{0},"changes_ms":{0}}})", month_ms);
