@@ -229,6 +229,7 @@ auto history_from(StoreWorld& world, std::int64_t revision) {
 std::string view_of(StoreWorld& world, std::int64_t revision) {
   StoreStatus status = world.status();
   status.history_bytes = 0;
+  status.accepts_updates = false;  // the two stores differ in their cluster version
   return encode(status) + encode(world.range(all_keys_at(revision))) + encode(world.lease(1)) +
          world.execute(CommandKind::lease_step, {}).body + encode(backup_of(world));
 }
