@@ -35,6 +35,11 @@ struct ModeRecord {
     return is_primary() && pairing.sync != SyncMode::off;
   }
   [[nodiscard]] bool needs_lock() const { return awaits_standby() && !pairing.lock.urls.empty(); }
+  // A fenced cluster never holds the lock again, so this stops a node whose directory still shows
+  // the role `primary`. Without it, that node would serve outdated reads.
+  [[nodiscard]] bool serves_only_with_lock() const {
+    return needs_lock() || (role == model::ClusterRole::fenced && !pairing.lock.urls.empty());
+  }
 };
 
 // Whether both belong to the same start of the mode.

@@ -42,7 +42,7 @@ StoredMode ModeWatcher::mode_to_store() const {
   if (known_->pairing.sync == SyncMode::off) {
     return StoredMode::off;
   }
-  return known_->needs_lock() ? StoredMode::locked : StoredMode::synchronous;
+  return known_->serves_only_with_lock() ? StoredMode::locked : StoredMode::synchronous;
 }
 
 void ModeWatcher::on_directory() {
@@ -74,7 +74,7 @@ void ModeWatcher::update_policy() {
   }
   if (known_.has_value()) {
     policy.holds_writes = policy.holds_writes || known_->pairing.sync != SyncMode::off;
-    policy.needs_lock = known_->needs_lock() && !is_first_acquisition_;
+    policy.needs_lock = known_->serves_only_with_lock() && !is_first_acquisition_;
   } else {
     policy.is_uncertain = stored_at_start_ == StoredMode::off;
     policy.holds_writes = true;

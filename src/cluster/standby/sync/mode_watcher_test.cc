@@ -119,6 +119,25 @@ TEST_F(ModeWatcherTest, AnUnreachableLockStopsOnlyANodeThatMayHaveAcknowledged) 
   EXPECT_EQ(client(OpCode::get), "lock_not_held");
 }
 
+TEST_F(ModeWatcherTest, ANodeWhoseDirectoryLacksTheFencingStillNeedsTheLock) {
+  start();
+  start_mode(unreachable_lock_);
+  cluster_.record.role = model::ClusterRole::fenced;
+  cluster_.record.pairing.sync = SyncMode::on;
+  run(Duration::seconds(3));
+  EXPECT_EQ(client(OpCode::get), "lock_not_held");
+  EXPECT_EQ(process_->watcher.problem(), "");
+
+  cluster_.has_leader = false;
+  restart_stale();
+  EXPECT_EQ(client(OpCode::get), "lock_not_held");
+
+  cluster_.has_leader = true;
+  cluster_.record = {};  // detach --force
+  run(Duration::seconds(3));
+  EXPECT_EQ(client(OpCode::get), "done");
+}
+
 TEST_F(ModeWatcherTest, AJoiningNodeAnswersNothingBeforeItKnowsTheMode) {
   is_admitted_ = false;
   cluster_.has_leader = false;
