@@ -6,8 +6,8 @@ import sys
 
 from backups import at
 from certificates import Authority
-from etcd_backup_test import (LEASE, check_history_is_compacted, check_leases, contents, empty, fill,
-                              refusal)
+from etcd_backup_test import (LEASE, check_history_is_compacted, check_leases, contents, empty,
+                              fill, refusal)
 from etcd_client import Etcdctl
 from etcd_servers import EtcdCluster, RealEtcd, snapshot_tool
 from etcd_snapshot_file import download
@@ -136,8 +136,8 @@ def check_import(node, gateway, file):
         seen = source.put(b"after", b"the snapshot")
     check_damaged_files(node, gateway, file)
 
-    end(begin("import", file, "--no-users", *at(node)), 0, f"imported: {len(keys)} keys and 2 leases",
-        "authentication was not enabled")
+    end(begin("import", file, "--no-users", *at(node)), 0,
+        f"imported: {len(keys)} keys and 2 leases", "authentication was not enabled")
     assert contents(gateway) == keys
     check_leases(gateway, 1000)
     check_history_is_compacted(gateway, seen + 1)

@@ -179,8 +179,8 @@ class EtcdWorkload:
         self.through(members[0], lambda gateway: gateway.get(b"abandoned") is not None,
                      "expires a lease that is not renewed")
         for node in members:
-            self.through(node, lambda gateway: self.snapshot(rng, gateway) or self.write(rng, gateway)
-                         or self.read(rng, gateway), "is writable")
+            self.through(node, lambda gateway: self.snapshot(rng, gateway)
+                         or self.write(rng, gateway) or self.read(rng, gateway), "is writable")
         for watcher in self.watchers:
             self.through(rng.choice(members), lambda gateway, w=watcher: self.catch_up(w, gateway),
                          "delivers every event")

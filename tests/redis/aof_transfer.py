@@ -129,7 +129,8 @@ def module_values_are_listed_or_skipped(ours, endpoint):
              + b"\x05" + text(b"{}") + b"\x00")
     documents = [b"\x07" + text(b"doc\n%d" % i) + value for i in range(103)]
     expired = b"\xfc" + bytes(8)
-    dump = dump_of(string_key(b"first", FAR), expired, *documents, b"\x00" + text(b"last") + text(b"v"))
+    dump = dump_of(string_key(b"first", FAR), expired, *documents,
+                   b"\x00" + text(b"last") + text(b"v"))
     with file_with(dump, "d.rdb") as path:
         told = run("import", path, "--endpoint", endpoint, code=2)
         for words in ("103 of type ReJSON-RL", "'doc\\n99' in database 0", "and 3 more",
@@ -140,7 +141,8 @@ def module_values_are_listed_or_skipped(ours, endpoint):
         assert "imported: 2 keys" in told and "these keys are skipped" in told, told
     assert values(ours, "first", "last") == [b"v", b"v"]
     with file_with(dump_of(documents[0][:-3]), "d.rdb") as path:
-        assert "damaged" in run("import", path, "--endpoint", endpoint, "--skip-module-values", code=2)
+        assert "damaged" in run("import", path, "--endpoint", endpoint, "--skip-module-values",
+                                code=2)
 
 
 CASES = (preamble_and_commands, damage_writes_nothing, flushall_spares_other_databases,
