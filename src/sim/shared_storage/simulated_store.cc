@@ -147,10 +147,13 @@ std::set<std::string> SimulatedStore::needed_objects(Manifests& known) {
   if (leader.empty()) {
     return {};
   }
+  const model::Directory& directory = world_.machine(leader).node()->router()->map().directory();
+  for (const auto& [name, store] : directory.stores.by_name) {
+    dropped_.insert(store.dropped.begin(), store.dropped.end());
+  }
   std::set<std::string> keys;
-  for (const model::ShardRecord& shard :
-       world_.machine(leader).node()->router()->map().directory().shards) {
-    if (model::has_shared_storage(shard.id) && !shard.merged) {
+  for (const model::ShardRecord& shard : directory.shards) {
+    if (model::has_shared_storage(shard.id) && !dropped_.contains(shard.bounds.keyspace)) {
       add_needed_objects(shard, known, keys);
     }
   }

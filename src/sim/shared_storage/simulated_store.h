@@ -78,6 +78,8 @@ class SimulatedStore {
   // Sequence numbers of manifests: the newest, and the newest while a node was not assigned.
   std::map<model::ShardId, std::uint64_t> newest_sequences_;
   std::map<std::pair<model::ShardId, model::NodeId>, std::uint64_t> unassigned_until_;
+  // A new leader lists these keyspaces again until it has applied its log.
+  std::set<model::KeyspaceId> dropped_;
   CoverCheck covers_;
   bool is_changed_ = false;  // since the last check of the covers
   bool is_added_ = false;
