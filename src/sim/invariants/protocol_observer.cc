@@ -1,6 +1,7 @@
 #include "sim/invariants/protocol_observer.h"
 
 #include "model/replication_descriptor.h"
+#include "model/shard_id_ranges.h"
 #include "protocol/primary_backup/probe.h"
 #include "sim/engines.h"
 
@@ -222,6 +223,7 @@ class ObservedProtocol final : public protocol::Protocol {
     } else if (const auto* barrier = std::get_if<protocol::ReadBarrier>(&event.body)) {
       invariants.observe_read_asked(self_, barrier->id);
     } else if (const auto* applied = std::get_if<protocol::Applied>(&event.body)) {
+      note_checkpoint(applied->index);
       note_applied(applied->index);
     } else if (const auto* compacted = std::get_if<protocol::LogCompacted>(&event.body)) {
       // A state machine replaced by a snapshot is ahead of the applied index that the protocol
@@ -241,6 +243,18 @@ class ObservedProtocol final : public protocol::Protocol {
       group_.invariants->observe_append_durable(self_, found->token);
       durable_ = std::max(durable_, found->token);
       release_delayed();
+    }
+  }
+
+  // A checkpoint from the object store may be ahead of the replica's commit index, and raises it.
+  // The invariants still check that a quorum has committed the entries.
+  void note_checkpoint(model::LogIndex index) {
+    if (!model::has_shared_storage(shard_)) {
+      return;
+    }
+    if (protocol::ProtocolStatus status = inner_->status(); index > status.commit) {
+      status.commit = index;
+      group_.invariants->observe_state(self_, status, inner_->configuration());
     }
   }
 
