@@ -81,6 +81,17 @@ std::string need_of_consensus(const Removal& removal, const placement::ShardInfo
         "without '{}' shard {} would have {} of its {} replicas, which is not a majority",
         removal.member.name, shard.id.value(), left, voters);
   }
+  // Log-only replicas may have discarded entries that a lagging full replica lacks.
+  const auto is_full_voter = [](const auto& replica) { return replica.voter && !replica.log_only; };
+  const auto full_left = std::ranges::count_if(shard.replicas, [&](const auto& replica) {
+    return is_full_voter(replica) && removal.staying.contains(replica.node);
+  });
+  if (2 * full_left <= voters && std::ranges::any_of(shard.replicas, [&](const auto& replica) {
+        return is_full_voter(replica) && replica.node == removal.member.id;
+      })) {
+    return fmt::format("'{}' may be the only full replica of shard {} that has every write",
+                       removal.member.name, shard.id.value());
+  }
   // In a joint configuration ClusterInfo has the voters of both halves, and each needs a majority.
   if (votes(shard, removal.member.id) && replicas_wanted > 1 &&
       std::cmp_greater_equal(2 * (voters - left), replicas_wanted)) {

@@ -9,6 +9,8 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <utility>
+#include <vector>
 
 namespace ostraka::cluster {
 namespace {
@@ -57,6 +59,16 @@ TEST_F(RemovalGuard, CountsALostLearnerAsAVoterSinceItMayHaveBeenPromoted) {
   ASSERT_EQ(objection(), "");
   cluster_info_.shards[0].replicas.push_back({.node = model::NodeId(4), .voter = false});
   EXPECT_THAT(objection(), ::testing::HasSubstr("may be changing"));
+}
+
+// Node 2 may lag, and node 1 may have discarded what node 2 lacks.
+TEST_F(RemovalGuard, KeepsAMajorityOfFullReplicas) {
+  describe(3, {2, 1, 3});
+  std::vector<placement::ReplicaInfo>& replicas = cluster_info_.shards[0].replicas;
+  replicas[1].log_only = true;
+  EXPECT_THAT(objection(), ::testing::HasSubstr("may be the only full replica"));
+  std::swap(replicas[1].log_only, replicas[2].log_only);
+  EXPECT_EQ(objection(), "") << "the log-only replica itself may go";
 }
 
 // A whole replica move fits between two reports that reach the controller.
