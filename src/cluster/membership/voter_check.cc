@@ -39,7 +39,8 @@ base::Status check_voters(model::ShardId shard, const model::Configuration& targ
     if (is_new && (peer == nullptr || !is_current(*peer, status))) {
       return base::fail(base::ErrorCode::snapshot_required, "a new voter has not caught up");
     }
-    promotes_unfit = promotes_unfit || (is_new && peer->unfit);
+    // A log-only replica is always unfit to lead, which says nothing about its disk.
+    promotes_unfit = promotes_unfit || (is_new && peer->unfit && !voter.is_log_only);
   }
   // A primary-backup shard reconfigures without a majority, and its primary manages the backups.
   if (model::descriptor_of(shard).needs_majority && answering < target.voters.size() / 2 + 1) {

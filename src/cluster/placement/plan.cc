@@ -105,6 +105,12 @@ class Planner {
       change(shard, std::move(step));
       return;
     }
+    if (std::optional<Step> step = logs_.promotion(i, *policy, cluster_)) {
+      step->shard = shard.id;
+      step->configuration = shard.configuration;
+      change(shard, *std::move(step));
+      return;
+    }
     if (shard.ordered.has_value() && obey(i, *policy)) {
       return;
     }
@@ -208,6 +214,10 @@ class Planner {
     if (std::ranges::any_of(left.replicas, &ReplicaInfo::log_only) ||
         std::ranges::any_of(shard.replicas, &ReplicaInfo::log_only)) {
       return;  // LogReplicas makes them full replicas first
+    }
+    // The leader would refuse the merge, which takes the place of the step that the shard needs.
+    if (logs_.is_changing(right - 1) || logs_.is_changing(right)) {
+      return;
     }
     // A shard with learners cannot merge. The merged shard gets its read replicas afterwards.
     for (const std::size_t i : {right - 1, right}) {

@@ -53,6 +53,20 @@ TEST(Plan, ANodeThatJoinsTakesItsShare) {
   EXPECT_LE(cluster.counts().replica_copies, 68U);
 }
 
+TEST(Plan, AShardMovesWhenTheSuccessorsOfAllItsVotersAreReadyAtOnce) {
+  ClusterInfo cluster_info = new_cluster(3, 1, orders(3));
+  for (std::uint32_t id = 4; id <= 6; ++id) {
+    cluster_info.nodes[id - 4].draining = true;
+    cluster_info.nodes.push_back(testing::node_in(id, 0));
+    cluster_info.shards[0].replicas.push_back({.node = model::NodeId(id), .voter = false});
+  }
+  PlacementSimulator cluster(std::move(cluster_info), kSpeed);
+  settle(cluster, 20);
+  for (const ReplicaInfo& replica : cluster.cluster_info().shards[0].replicas) {
+    EXPECT_TRUE(replica.voter && replica.node > model::NodeId(3)) << replica.node.value();
+  }
+}
+
 TEST(Plan, ANodeReceivesNoReplicaWhoseChangeLogWouldFillItsDisk) {
   for (const std::uint64_t log_gb : {0U, 100U}) {
     ClusterInfo cluster_info = new_cluster(3, 12, orders(3));

@@ -71,6 +71,11 @@ std::optional<Step> role_step(const ShardInfo& shard, const model::KeyspaceRecor
   }
   std::ranges::sort(now);
   std::ranges::sort(wanted);
+  // The leader refuses an exchange of roles in one step: the new full replica has no data yet.
+  if (has_log_zones(keyspace) && !std::ranges::includes(wanted, now)) {
+    std::erase_if(wanted,
+                  [&now](model::NodeId node) { return !std::ranges::binary_search(now, node); });
+  }
   if (now == wanted) {
     return std::nullopt;
   }
@@ -173,6 +178,26 @@ bool LogReplicas::add_voters(std::size_t shard, Cluster& cluster, Step& step) co
       });
   return 2 * log_only <= std::ssize(step.voters) ||
          policy.keyspace->log_replicas.contains(model::kAnyZone);
+}
+
+bool LogReplicas::is_changing(std::size_t shard) const {
+  const std::vector<ReplicaInfo>& others = rest().shards[shard].replicas;
+  return std::ranges::any_of(whole_.shards[shard].replicas, [&others](const ReplicaInfo& replica) {
+    return (!replica.voter || !replica.log_only) &&
+           std::ranges::count(others, replica.node, &ReplicaInfo::node) == 0;
+  });
+}
+
+std::optional<Step> LogReplicas::promotion(std::size_t shard, const Policy& policy,
+                                           Cluster& cluster) const {
+  const ShardInfo& info = whole_.shards[shard];
+  const auto log_only = std::ranges::count_if(info.replicas, &ReplicaInfo::log_only);
+  if (log_only == 0 || policy.keyspace->log_replicas.contains(model::kAnyZone)) {
+    return std::nullopt;
+  }
+  const std::optional<Step> roles =
+      role_step(info, *policy.keyspace, cluster, /*is_merging=*/false);
+  return roles.has_value() && std::ssize(roles->voters) < log_only ? roles : std::nullopt;
 }
 
 std::optional<Step> LogReplicas::next_step(std::size_t shard, const Policy& policy,

@@ -30,6 +30,12 @@ class LogReplicas {
   // Completes a change_voters step that was planned from rest(). Returns false if too few voters or
   // full replicas would be left. `shard` is an index into ClusterInfo::shards, here and below.
   [[nodiscard]] bool add_voters(std::size_t shard, Cluster& cluster, Step& step) const;
+  // Whether a zone for log-only replicas has a learner or a full replica of the shard.
+  [[nodiscard]] bool is_changing(std::size_t shard) const;
+  // Makes the log-only replicas outside their zones full replicas. This step comes before all
+  // others, because the rest of the planner expects that those replicas can lead.
+  [[nodiscard]] std::optional<Step> promotion(std::size_t shard, const Policy& policy,
+                                              Cluster& cluster) const;
   // A step without its shard; none if nothing is needed or possible. `is_merging`: the two shards
   // of a merge need their full replicas on the same nodes, so no role is given by number.
   [[nodiscard]] std::optional<Step> next_step(std::size_t shard, const Policy& policy,

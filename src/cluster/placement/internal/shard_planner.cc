@@ -171,11 +171,16 @@ std::vector<ShardPlanner::ReplicaSlot> ShardPlanner::next_voters(std::size_t wan
     --wanted;
   }
   std::vector<ReplicaSlot> best = best_of(next, wanted);
-  // Only a voter can receive leadership, so the shard first shrinks to some voters and then moves.
-  if (wanted < voters_.size() && std::ranges::none_of(best, &ReplicaSlot::voter)) {
+  if (voters_.size() == 1 || std::ranges::any_of(best, &ReplicaSlot::voter)) {
+    return best;
+  }
+  // Only a voter can receive leadership. So the shard first shrinks to some of its voters, or keeps
+  // its leader until a learner votes.
+  if (wanted < voters_.size()) {
     next.resize(voters_.size());
     return best_of(std::move(next), wanted);
   }
+  best[worst_of(best)] = *std::ranges::find(slots_, leader_, &ReplicaSlot::place);
   return best;
 }
 

@@ -1,11 +1,19 @@
 // Tests log-only replicas in a third zone, beside the full replicas of two data centres.
+#include "base/prng.h"
 #include "node/tests/fixtures/regions_world_test.h"
 
+#include <fmt/format.h>
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
+#include <nlohmann/json.hpp>
 
 #include <algorithm>
+#include <array>
+#include <cstdint>
+#include <optional>
 #include <string>
+#include <utility>
+#include <vector>
 
 namespace ostraka::node::testing {
 namespace {
@@ -49,6 +57,25 @@ class LogZones : public RegionsTest {
                  R"("prefer_leader":"zone=a")");
     ASSERT_TRUE(settles_as("Wab"));
     ASSERT_TRUE(run_until([this] { return all_are_led_from('a'); }));
+  }
+
+  // Asks for a layout, in the form of layout_of().
+  void alter_to(const std::string& layout) {
+    nlohmann::json request = {{"name", "k"}, {"log_replicas", nlohmann::json::object()}};
+    for (const char zone : {'a', 'b', 'c', 'w'}) {
+      for (const auto& [field, letter] :
+           {std::pair("zone_replicas", zone), std::pair("log_replicas", upper(zone))}) {
+        if (const auto count = std::ranges::count(layout, letter); count > 0) {
+          request[field][std::string(1, zone)] = count;
+        }
+      }
+    }
+    order("keyspace/alter", request.dump());
+  }
+
+  void set_draining(std::size_t index, bool drains) {
+    order("node/change",
+          fmt::format(R"({{"name":"{}","draining":{}}})", machines_[index]->name, drains));
   }
 
   void restart(std::size_t index, Options options) {
@@ -205,6 +232,15 @@ TEST_F(LogZones, AKeyspaceGainsAndLosesThemOnline) {
   EXPECT_EQ(say(2, "GET k"), "1");
 }
 
+TEST_F(LogZones, AFullAndALogOnlyReplicaExchangeTheirRoles) {
+  begin("abc", 2);
+  use_keyspace(R"("shards":1,"prefer_leader":"zone=a")");
+  for (const char* const layout : {"Cab", "Bac"}) {
+    alter_to(layout);
+    ASSERT_TRUE(settles_as(layout)) << layout_of(shard());
+  }
+}
+
 TEST_F(LogZones, AFullReplicaVotesWhileTheirZoneHasNoNode) {
   begin("ababc", 2);
   const auto relabel = [this](const std::string& zone) {
@@ -265,6 +301,100 @@ TEST_F(LogZones, ImpossibleSettingsAreRefusedByName) {
   EXPECT_THAT(post(0, "keyspace/alter", R"({"name":"k","log_replicas":0})"),
               HasSubstr("must be 1, 3 or 5"));
 }
+
+// The planner and a shard's leader check a step by different rules. If the leader refuses the step
+// that the planner repeats, the shard stays as it is forever.
+class OverlappingChanges : public LogZones, public ::testing::WithParamInterface<std::uint64_t> {
+ protected:
+  // Starts several changes at once, sometimes while a node is down, and does not wait for them.
+  void disturb() {
+    std::optional<std::size_t> down;
+    if (prng_.chance(1, 3)) {
+      down = prng_.below(zones_.size());
+      machines_[*down]->crash();
+    }
+    layout_ = any_layout();
+    alter_to(layout_);
+    if (prng_.chance(1, 2)) {
+      set_draining(drained_, false);
+      drained_ = prng_.below(zones_.size());
+    }
+    set_draining(drained_, true);
+    change_any_shard();
+    wait(Duration::milliseconds(prng_.between(0, 2'000)));
+    if (down.has_value()) {
+      start(*down, options_of(*down));
+      wait(Duration::milliseconds(prng_.between(100, 2'000)));
+    }
+  }
+
+  // Whether the other nodes can take all replicas. A log-only zone takes no full replica.
+  [[nodiscard]] bool can_drain() const {
+    std::ptrdiff_t full = 0;
+    std::ptrdiff_t log_only = 0;
+    for (std::size_t i = 0; i < zones_.size(); ++i) {
+      const bool keeps_logs = layout_.contains(upper(zones_[i]));
+      log_only += i != drained_ && keeps_logs ? 1 : 0;
+      full += i != drained_ && !keeps_logs && zones_[i] != 'w' ? 1 : 0;
+    }
+    const auto wanted = std::ranges::count_if(layout_, [](char zone) { return zone < 'a'; });
+    return full + std::min(log_only, wanted) >= std::ssize(layout_);
+  }
+
+  base::Prng prng_{GetParam()};
+  std::string layout_;
+  std::size_t drained_ = 0;
+
+ private:
+  std::string any_layout() {
+    constexpr std::array kLayouts = {"Waabb", "Wac", "abc", "Caabb", "AAbbc"};
+    constexpr std::array kSmallest = {"Abc", "Bac", "Cab"};
+    const std::size_t drawn = prng_.below(kLayouts.size() + 2);
+    const std::string layout = drawn < kLayouts.size() ? kLayouts.at(drawn) : "";
+    const bool fits = !layout.empty() && layout.size() <= zones_.size() &&
+                      (!layout.contains('W') || zones_.contains('w'));
+    return fits ? layout : kSmallest.at(prng_.below(kSmallest.size()));
+  }
+
+  // The cluster may refuse the request.
+  void change_any_shard() {
+    const std::vector<model::ShardRecord>& shards = directory().shards;
+    nlohmann::json request = {{"shard", shards[prng_.below(shards.size())].id.value()}};
+    const std::uint64_t drawn = prng_.below(5);
+    if (drawn == 0) {
+      request["at"] = std::string(1, static_cast<char>('a' + prng_.below(26)));
+      post(first_running(), "shard/split", request.dump());
+    } else if (drawn == 1) {
+      post(first_running(), "shard/merge", request.dump());
+    } else if (drawn == 2) {
+      request["to"] = machines_[prng_.below(zones_.size())]->name;
+      post(first_running(), "shard/transfer", request.dump());
+    }
+  }
+};
+
+TEST_P(OverlappingChanges, EndInTheRequestedLayout) {
+  constexpr std::array kClusters = {"abcabc", "abcab", "abca", "abcabcw", "abcabw"};
+  begin(kClusters.at(prng_.below(kClusters.size())), 2);
+  use_keyspace(R"("partition":"range")");
+  const auto is_drained = [this] { return pieces(drained_).empty(); };
+  const auto has_layout = [this] {
+    return std::ranges::all_of(directory().shards, [this](const model::ShardRecord& shard) {
+      return layout_of(shard.id) == layout_;
+    });
+  };
+  for (int round = 0; round < 12; ++round) {
+    for (int change = 0; change < 3; ++change) {
+      disturb();
+    }
+    ASSERT_TRUE(!can_drain() || run_until(is_drained, Duration::seconds(120))) << show();
+    set_draining(drained_, false);
+    ASSERT_TRUE(run_until(has_layout, Duration::seconds(200))) << layout_ << ": " << show();
+  }
+}
+
+// Each of these seeds has found a different dead end.
+INSTANTIATE_TEST_SUITE_P(LogZones, OverlappingChanges, ::testing::Values(1, 74, 138));
 
 }  // namespace
 }  // namespace ostraka::node::testing
