@@ -121,8 +121,10 @@ void TableUploader::help_if_stuck(const SharedReplica& shared) {
   const base::Instant now = parts_.executor.now();
   if (now - stuck_since_.try_emplace(shared.shard, now).first->second >= kStuckLimit) {
     stuck_since_.erase(shared.shard);
-    shared.replica.leads() ? hand_over(shared.replica)
-                           : parts_.store.skip_missing_table(shared.shard);
+    const bool has_handed_over = shared.replica.leads() && hand_over(shared.replica);
+    if (!has_handed_over && !monitor_.error_of(shared.store).has_value()) {
+      parts_.store.skip_missing_table(shared.shard);
+    }
   }
 }
 
@@ -136,8 +138,8 @@ port::Task<> TableUploader::index_old_cache() {
                                blocks));
 }
 
-// The leader does not know which voter can apply the entry.
-void TableUploader::hand_over(replica::Replica& leader) {
+// The leader does not know which voter can apply the entry. Returns false if none has data.
+bool TableUploader::hand_over(replica::Replica& leader) {
   std::vector<protocol::PeerStatus> peers = leader.status().protocol.peers;
   std::erase_if(peers, [&leader](const protocol::PeerStatus& peer) {
     return peer.learner || !peer.recently_active || peer.id == leader.leader() ||
@@ -147,6 +149,7 @@ void TableUploader::hand_over(replica::Replica& leader) {
     leader.transfer_leadership(peers[parts_.prng.below(peers.size())].id,
                                [](const base::Status&) {});
   }
+  return !peers.empty();
 }
 
 std::optional<base::Error> TableUploader::backlog_error_of(const SharedReplica& shared) const {

@@ -85,7 +85,7 @@ class TableUploader {
   void update_use(const std::vector<SharedReplica>& replicas);
   void help_if_stuck(const SharedReplica& shared);
   port::Task<> index_old_cache();
-  void hand_over(replica::Replica& leader);
+  bool hand_over(replica::Replica& leader);
   [[nodiscard]] std::uint64_t write_rate_of(const SharedReplica& shared) const;
   [[nodiscard]] std::optional<base::Error> backlog_error_of(const SharedReplica& shared) const;
   [[nodiscard]] std::optional<Work> due_work(const SharedReplica& shared);

@@ -117,7 +117,11 @@ void Store::set_timeouts(const model::Timeouts& timeouts) { exclusive().set_time
 
 void Store::skip_missing_table(model::ShardId shard) {
   Impl& impl = exclusive();
-  ask_for_snapshot(impl, shard, impl.find(shard)->applied().next());
+  if (const replica::Replica& replica = *impl.find(shard); replica.leads()) {
+    impl.log_only().on_missing_table(shard);
+  } else {
+    ask_for_snapshot(impl, shard, replica.applied().next());
+  }
 }
 
 void Store::wake(model::ShardId shard) {

@@ -211,7 +211,8 @@ class Store final {
   void set_timeouts(const model::Timeouts& timeouts);
   // True while a replica is being deleted: the engine may still hold its keys.
   [[nodiscard]] bool is_deleting() const;
-  // Asks the leader for a snapshot that skips the entry at which the replica lacks a table.
+  // Skips the entry at which the replica lacks a table: by a snapshot, or on a leader by a
+  // checkpoint from the store.
   void skip_missing_table(model::ShardId shard);
   // A client waits for this shard's leader. A quiesced local replica is woken ahead of the wake
   // queue, but not from within this call.

@@ -121,6 +121,33 @@ TEST_F(TwoLayers, TablesAreCollectedWhileALogOnlyReplicaIsUnreachable) {
   EXPECT_THAT(records().front().log_only_nodes, ::testing::Contains(model::NodeId(2)));
 }
 
+TEST_F(TwoLayers, AFormerFullReplicaContinuesAfterItsTablesWereCollected) {
+  begin_led_by_node_two();
+  // With long logs, node 2 replays what it has missed instead of getting a snapshot.
+  for (std::size_t i = 0; i < 2; ++i) {
+    machines_[i]->crash();
+    boot(i, member());
+    wait(5);
+  }
+  lead(2);
+  const auto tables = tables_in(*old_);
+  machines_[2]->crash();
+  wait(15);
+  order("shard/transfer", R"({"pin":true,"to":"n2","shard":)" + shard_text() + "}");
+  int round = 1;
+  while (std::ranges::any_of(
+      tables, [&](const auto& each) { return old_->objects().contains(each.first); })) {
+    ASSERT_LT(round, 30);
+    expect_all(kShared, 1, ++round);
+    wait(6);
+  }
+  ASSERT_TRUE(of(1)->leads() && of(0)->is_log_only());
+  machines_[1]->crash();
+  boot(2, member());
+  ASSERT_TRUE(run_until([this] { return machines_[2]->ready; }));
+  expect_all(kShared, 1, round + 1);
+}
+
 TEST_F(TwoLayers, AFullReplicaWithAFullDiskHandsOver) {
   begin_led_by_node_two();
   expect_all(kShared, 1, 2);

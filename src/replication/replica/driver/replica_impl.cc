@@ -466,6 +466,12 @@ bool Replica::Impl::can_read() const {
   return !apply_loop_.applying() && !apply_loop_.paused() && !state_.error.has_value();
 }
 
+bool Replica::Impl::is_catching_up() const {
+  const protocol::ProtocolStatus status = parts_.protocol->status();
+  return parts_.state_machine->applied() < status.last_index &&
+         parts_.state_machine->applied_term() != status.term;
+}
+
 bool Replica::Impl::is_idle() const {
   const bool able =
       state_.is_running() && !disk_full() && !write_stalled_ && health_.leader_health().fit();

@@ -42,6 +42,9 @@ base::Status TableGate::add_commands(model::SessionId session, model::Serial fir
   if (is_first && is_ready(commands)) [[likely]] {
     return env_.queue.add_commands(session, first_serial, acknowledged, commands);
   }
+  if (env_.driver.is_catching_up()) {
+    return base::fail(base::ErrorCode::no_leader);  // transient
+  }
   std::size_t bytes = sizeof(Batch);
   for (const base::ByteView command : commands) {
     bytes += command.size();

@@ -97,7 +97,9 @@ void Reads::local(Read& read) {
 }
 
 void Reads::prefetch(Read& read) {
-  if (admit(read)) {
+  if (env_.driver.is_catching_up()) {
+    linearizable(read);
+  } else if (admit(read)) {
     wait_or_serve(read, {});
   }
 }

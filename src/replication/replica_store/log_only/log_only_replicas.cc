@@ -35,6 +35,14 @@ void LogOnlyReplicas::on_members(model::ShardId shard) {
   }
 }
 
+void LogOnlyReplicas::on_missing_table(model::ShardId shard) {
+  if (timer_ != nullptr &&
+      context_.find(shard)->protocol().configuration().has_log_only_majority()) {
+    on_members(shard);
+    watched_[shard].lacks_table = true;
+  }
+}
+
 void LogOnlyReplicas::tick() {
   for (auto each = watched_.begin(); each != watched_.end();) {
     each = follow_role(each->first, each->second) ? std::next(each) : watched_.erase(each);
@@ -58,15 +66,13 @@ bool LogOnlyReplicas::follow_role(model::ShardId shard, Watched& watched) {
     return false;
   }
   const bool is_meant = replica->protocol().configuration().is_log_only(context_.options().self);
-  if (!is_meant && !replica->is_log_only()) {
+  watched.lacks_table = watched.lacks_table && replica->lacks_table();
+  if (!is_meant && !replica->is_log_only() && !watched.lacks_table) {
     return false;
   }
   watch_leader(*replica, watched);
   if (replica->log_retention().may_drop_data() && may_change_state(shard)) {
-    // After an error the replica keeps its data, and a later tick tries again.
-    if (replica->state_machine().become_log_only().has_value() && !replica->reload_state()) {
-      context_.checkpoints().reload();
-    }
+    drop_data(*replica);
   }
   const base::Instant now = context_.environment().executor.now();
   if (now < watched.ask_at || replica->leader().is_none() || replica->leads()) {
@@ -79,6 +85,13 @@ bool LogOnlyReplicas::follow_role(model::ShardId shard, Watched& watched) {
     ask_for_snapshot(context_, shard, replica->protocol().status().first_index.prev());
   }
   return true;
+}
+
+// After an error the replica keeps its data, and a later attempt follows.
+void LogOnlyReplicas::drop_data(replica::Replica& replica) {
+  if (replica.state_machine().become_log_only().has_value() && !replica.reload_state()) {
+    context_.checkpoints().reload();
+  }
 }
 
 void LogOnlyReplicas::watch_leader(const replica::Replica& replica, Watched& watched) const {
@@ -104,8 +117,13 @@ bool LogOnlyReplicas::may_change_state(model::ShardId shard) {
 bool LogOnlyReplicas::needs_checkpoint(model::ShardId shard) {
   const auto watched = watched_.find(shard);
   const replica::Replica* const replica = context_.find(shard);
-  if (watched == watched_.end() || replica == nullptr || !replica->is_log_only() ||
-      !model::has_shared_storage(shard) ||
+  if (watched == watched_.end() || replica == nullptr) {
+    return false;
+  }
+  if (watched->second.lacks_table && replica->lacks_table()) {
+    return true;
+  }
+  if (!replica->is_log_only() || !model::has_shared_storage(shard) ||
       !(replica->protocol().configuration().has_log_only_majority() || wants_snapshot(*replica))) {
     return false;
   }
@@ -117,7 +135,8 @@ bool LogOnlyReplicas::needs_checkpoint(model::ShardId shard) {
 std::vector<model::ShardId> LogOnlyReplicas::shards_needing_checkpoint() {
   std::vector<model::ShardId> shards;
   for (const auto& [shard, watched] : watched_) {
-    if (watched.unled_since != base::Instant::never() && needs_checkpoint(shard)) {
+    if ((watched.unled_since != base::Instant::never() || watched.lacks_table) &&
+        needs_checkpoint(shard)) {
       shards.push_back(shard);
     }
   }
@@ -131,12 +150,20 @@ base::Status LogOnlyReplicas::load_checkpoint(model::ShardId shard, replica::Log
     return base::fail(base::ErrorCode::not_found, "the replica needs no checkpoint");
   }
   replica::Replica& replica = *context_.find(shard);
+  if (!replica.is_log_only() && position.index <= replica.applied()) {
+    return base::fail(base::ErrorCode::not_found, "the replica's own state is newer");
+  }
   if (replica.protocol().term_at(position.index) != position.term ||
       position.index > replica.protocol().status().durable_index) {
     return base::fail(base::ErrorCode::snapshot_required,
                       "the replica's log does not continue the checkpoint");
   }
-  if (!may_change_state(shard) || !may_replace(context_, shard, bounds) ||
+  if (!replica.is_log_only() && may_change_state(shard) &&
+      !replica.state_machine().freeze().has_value()) {
+    drop_data(replica);  // it then takes over like any log-only leader
+  }
+  if (!needs_checkpoint(shard) || !replica.is_log_only() || !may_change_state(shard) ||
+      !may_replace(context_, shard, bounds) ||
       !replaced_by(context_, shard, bounds).merged.empty() ||
       replica.write_out() != replica.applied()) {
     return base::fail(base::ErrorCode::busy, "the node's replicas are changing");

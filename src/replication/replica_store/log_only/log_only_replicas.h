@@ -20,6 +20,9 @@ class LogOnlyReplicas {
 
   // The shard was opened, its configuration has changed, or it has become log-only.
   void on_members(model::ShardId shard);
+  // The replica leads and cannot apply its log. While it was away, the others may have made it
+  // log-only and collected its tables. It then drops its data in favour of a newer checkpoint.
+  void on_missing_table(model::ShardId shard);
   void stop() { timer_.reset(); }
 
   // The replica is log-only, and should be a full one.
@@ -36,6 +39,7 @@ class LogOnlyReplicas {
     // Since when it has known no leader with data, and has been the leader itself.
     base::Instant unled_since = base::Instant::never();
     base::Instant leads_since = base::Instant::never();
+    bool lacks_table = false;
   };
 
   void tick();
@@ -43,6 +47,7 @@ class LogOnlyReplicas {
   [[nodiscard]] bool follow_role(model::ShardId shard, Watched& watched);
   void watch_leader(const replica::Replica& replica, Watched& watched) const;
   [[nodiscard]] bool needs_checkpoint(model::ShardId shard);
+  void drop_data(replica::Replica& replica);
   // Nothing else on this node may be changing the shard's rows.
   [[nodiscard]] bool may_change_state(model::ShardId shard);
 
