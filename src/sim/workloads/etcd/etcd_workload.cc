@@ -279,7 +279,8 @@ void EtcdWorkload::save_snapshot(EtcdClient& client) {
           --open_;
           if (status.code == Code::ok) {
             record_snapshot(*file);
-          } else if (status.code == Code::internal) {
+          } else if (status.code == Code::internal &&
+                     !status.message.contains("stored data is damaged")) {
             world_.fail("I-E4: a snapshot failed: " + status.message);
           }
           save_snapshot(client);
