@@ -265,6 +265,24 @@ TEST(StoreCluster, TheHistoryIsBounded) {
   EXPECT_LT(most, 4 * kHistory);
 }
 
+// Each process writes less than the history, so it cannot tell the log's age from its own writes.
+TEST(StoreCluster, RestartsDoNotLengthenTheHistory) {
+  constexpr std::uint64_t kHistory = 256U << 10;
+  ClusterOptions options = small_checkpoints_and_history(kHistory);
+  options.nodes = 1;
+  options.store.log_keep_bytes = 100 * kHistory;
+  Cluster cluster(std::move(options));
+  const model::NodeId node(1);
+  for (int round = 0; round < 30; ++round) {
+    ASSERT_TRUE(cluster.elect());
+    put_many(cluster, "k", 20, 4000);
+    cluster.run(base::Duration::seconds(1));
+    ASSERT_LT(cluster.machine(node).process->log->pinned_bytes(kShard), 4 * kHistory) << round;
+    cluster.crash(node);
+    cluster.restart(node);
+  }
+}
+
 // If a checkpoint waited for the next tick, large values would fill the engine's memory meanwhile.
 TEST(StoreCluster, MembersMakeTheirCheckpointsAtDifferentTimes) {
   Cluster cluster{ClusterOptions()};

@@ -323,9 +323,15 @@ void Checkpointer::mark(Shard& shard) const {
   const bool is_due = shard.marks.empty() || (shard.marks.back().index != shard.flushed &&
                                               log_bytes_at_flush_ - shard.marks.back().written >=
                                                   history_bytes_ / kHistoryMarks);
-  if (history_bytes_ > 0 && is_due) {
-    shard.marks.push_back({shard.flushed, log_bytes_at_flush_});
+  if (history_bytes_ == 0 || !is_due) {
+    return;
   }
+  // The entries of earlier processes have no marks, so each restart would keep another history. A
+  // log that is longer than usual makes the first mark older instead. Ages are differences, so the
+  // subtraction may wrap.
+  const std::uint64_t found = completed_ == 1 ? context_.environment().log.stats().live_bytes : 0;
+  const std::uint64_t age = found - std::min(found, 2 * history_bytes_);
+  shard.marks.push_back({shard.flushed, log_bytes_at_flush_ - age});
 }
 
 model::LogIndex Checkpointer::history_end(Shard& shard) const {
