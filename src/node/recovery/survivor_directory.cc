@@ -48,6 +48,9 @@ base::Status replay_change(base::ByteView command, model::LogIndex index,
     if (!has_more) {
       return {};
     }
+    if (operation.keyspace != model::kDirectoryKeyspace) {
+      continue;  // a fork or a standby cluster changes its own keys in the same command
+    }
     const bool is_set = operation.code == codec::OpCode::set;
     OSTRAKA_TRY(codec::replace_record(
         operation.key, is_set ? std::optional(operation.value) : std::nullopt, read.directory));

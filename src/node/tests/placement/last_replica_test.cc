@@ -2,6 +2,8 @@
 // key range.
 #include "cluster/agent/replica_adoption.h"
 #include "cluster/agent/replica_retention.h"
+#include "codec/log/entry.h"
+#include "node/recovery/survivor_directory.h"
 #include "node/tests/fixtures/keyspaces_world_test.h"
 #include "node/tests/fixtures/status_client_test.h"
 
@@ -79,6 +81,31 @@ TEST_F(LastReplica, IsKeptAndReportedAndCanBeRecovered) {
   ASSERT_TRUE(run_until([this] { return add(0, 17, "k", 0).has_value(); }));
   EXPECT_EQ(add(0, 17, "k", 0), 5);
   EXPECT_THAT(status(), Not(HasSubstr("keeps its")));
+}
+
+// Forks and standby clusters write their own keys in the command that changes the directory.
+TEST_F(LastReplica, AnUnappliedChangeOfTheDirectoryMayWriteOtherKeys) {
+  const cluster::ReadDirectory now = *cluster::local_directory(*replica(*leader()));
+  cluster::DirectoryChange change;
+  change.remove(now.directory.shards.front().id);
+  codec::CommandBuilder command;
+  const std::string removal = cluster::change_command(now, change, model::kClusterVersionNewest);
+  codec::CommandReader reader(removal);
+  for (codec::Operation operation; reader.next(operation).value_or(false);) {
+    command.add(operation);
+  }
+  command.add(
+      {.code = codec::OpCode::set, .keyspace = model::kStandbyKeyspace, .key = "x", .value = "1"});
+  std::string payload;
+  codec::EntryBuilder entry(payload);
+  entry.begin({.session = model::SessionId(1), .first_serial = model::Serial(1)});
+  entry.add_command(command.take());
+  entry.finish();
+  const base::Result<model::Directory> after =
+      directory_after(replica(*leader())->state_machine(),
+                      {{.meta = {}, .payload = base::Buffer::take(std::move(payload))}});
+  ASSERT_TRUE(after.has_value()) << after.error().to_string();
+  EXPECT_EQ(after->shards.size(), now.directory.shards.size() - 1);
 }
 
 TEST_F(LastReplica, RecoveryNamesTheNodesThatWereRemoved) {
