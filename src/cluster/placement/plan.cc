@@ -105,7 +105,7 @@ class Planner {
       change(shard, std::move(step));
       return;
     }
-    if (std::optional<Step> step = logs_.promotion(i, *policy, cluster_)) {
+    if (std::optional<Step> step = logs_.step_to_full_replicas(i, *policy, cluster_)) {
       step->shard = shard.id;
       step->configuration = shard.configuration;
       change(shard, *std::move(step));

@@ -188,8 +188,8 @@ bool LogReplicas::is_changing(std::size_t shard) const {
   });
 }
 
-std::optional<Step> LogReplicas::promotion(std::size_t shard, const Policy& policy,
-                                           Cluster& cluster) const {
+std::optional<Step> LogReplicas::step_to_full_replicas(std::size_t shard, const Policy& policy,
+                                                       Cluster& cluster) const {
   const ShardInfo& info = whole_.shards[shard];
   const auto log_only = std::ranges::count_if(info.replicas, &ReplicaInfo::log_only);
   if (log_only == 0 || policy.keyspace->log_replicas.contains(model::kAnyZone)) {

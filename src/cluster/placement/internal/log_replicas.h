@@ -34,8 +34,8 @@ class LogReplicas {
   [[nodiscard]] bool is_changing(std::size_t shard) const;
   // Makes the log-only replicas outside their zones full replicas. This step comes before all
   // others, because the rest of the planner expects that those replicas can lead.
-  [[nodiscard]] std::optional<Step> promotion(std::size_t shard, const Policy& policy,
-                                              Cluster& cluster) const;
+  [[nodiscard]] std::optional<Step> step_to_full_replicas(std::size_t shard, const Policy& policy,
+                                                          Cluster& cluster) const;
   // A step without its shard; none if nothing is needed or possible. `is_merging`: the two shards
   // of a merge need their full replicas on the same nodes, so no role is given by number.
   [[nodiscard]] std::optional<Step> next_step(std::size_t shard, const Policy& policy,
