@@ -23,6 +23,8 @@ using codec::ValueKind;
 
 // Backoff after a rejection because the leader is overloaded or missing.
 constexpr base::Duration kRest = base::Duration::milliseconds(50);
+// Below this timeout a pop peeks first. Any longer wait gives a working leader time to wake it.
+constexpr base::Duration kShortTimeout = base::Duration::seconds(1);
 
 codec::DataType type_for(CommandId id) {
   if (reads_streams(id)) {
@@ -90,6 +92,7 @@ BlockedCommand::BlockedCommand(BlockedCommands& all, BlockedClient& client,
   OSTRAKA_ASSERT(timeout.has_value(), "the arguments were encoded");
   const base::Instant now = all.server_.executor.now();
   ends_at_ = *timeout == base::Duration() ? base::Instant::never() : now + *timeout;
+  must_peek_ = reads_streams(id_) || ends_at_ < now + kShortTimeout;
   wait_request.keyspace = state.database.keyspace;
   wait_request.type = type_for(id_);
   wait_request.since = now;
@@ -148,6 +151,33 @@ void BlockedCommand::wait() {
   all_.server_.router.wait(*this);
 }
 
+// A read, so that polling an empty key writes nothing to the log.
+void BlockedCommand::peek_keys() {
+  codec::CommandBuilder builder;
+  for (const std::string& key : wait_request.keys) {
+    builder.add({.code = OpCode::type_of, .keyspace = wait_request.keyspace, .key = key});
+  }
+  began_ = all_.server_.executor.now();
+  arm();
+  submit(builder, State::peeking);
+}
+
+void BlockedCommand::on_keys_peeked(base::ByteView results) {
+  must_peek_ = false;
+  ResultReader reader(results);
+  ResultValue type;
+  while (reader.take(type)) {
+    if (type.kind != ValueKind::nil) {
+      checks_all_keys_ = true;
+      link.saw_wrong_type = true;  // the command has not waited, so it reports a type error
+      take(std::vector<base::ByteView>(args_.begin(), args_.end()));
+      return;
+    }
+  }
+  wait_request.is_new = false;
+  proceed();
+}
+
 // Shards wake the command in arbitrary order, but its keys must be tried in argument order.
 void BlockedCommand::on_wakeup(std::size_t key) {
   const std::vector<base::ByteView> args(args_.begin(), args_.end());
@@ -178,12 +208,14 @@ void BlockedCommand::take(Arguments args) {
   submit(builder, State::taking);
 }
 
-// No deadline: if the call timed out with an unknown outcome, a popped element would be lost.
+// A pop has no deadline: if it timed out with an unknown outcome, its element would be lost. The
+// peek before a pop has one, so that the command still times out while the shard has no leader.
 void BlockedCommand::submit(codec::CommandBuilder& builder, State state) {
   state_ = state;
   read_only = builder.is_read_only();
   command = base::Buffer::take(builder.take());
-  deadline = base::Instant::never();
+  const bool is_bounded = state == State::peeking && !reads_streams(id_);
+  deadline = is_bounded ? began_ + kShortTimeout : base::Instant::never();
   began = wait_request.since;
   all_.session_->submit(*this);
 }
@@ -198,8 +230,10 @@ void BlockedCommand::complete(const base::Result<base::ByteView>& results) {
     all_.remove(*this);
   } else if (client_ == nullptr) {
     give_back(*results);
+  } else if (state_ == State::peeking && reads_streams(id_)) {
+    on_streams_peeked(*results);
   } else if (state_ == State::peeking) {
-    on_peeked(*results);
+    on_keys_peeked(*results);
   } else if (const std::string_view error = lost_group(*results); !error.empty()) {
     all_.server_.router.leave(*this);
     BlockedClient& client = *std::exchange(client_, nullptr);
@@ -259,8 +293,10 @@ void BlockedCommand::proceed() {
   }
   if (unblock_reason_.has_value()) {
     end();
-  } else if (reads_streams(id_) && !has_peeked_) {
+  } else if (must_peek_ && reads_streams(id_)) {
     peek_streams();
+  } else if (must_peek_) {
+    peek_keys();
   } else {
     wait();
   }
@@ -272,7 +308,8 @@ void BlockedCommand::on_refused(const base::Error& error) {
   const bool again = base::certainty_of(code) == base::Certainty::definite &&
                      base::is_retryable(code) && code != base::ErrorCode::loading &&
                      (code != base::ErrorCode::lock_not_held || state_ == State::returning);
-  if (again && (state_ == State::returning || client_ != nullptr)) {
+  const bool is_peek_late = state_ == State::peeking && code == base::ErrorCode::deadline_exceeded;
+  if ((again || is_peek_late) && (state_ == State::returning || client_ != nullptr)) {
     returns_ = state_ == State::returning;
     if (unblock_reason_.has_value() && !returns_) {
       end();

@@ -4,7 +4,8 @@
 // is only a hint: the command then pops with its non-blocking variant, which is an ordinary write.
 // The pop uses a session of the server, not of the connection, so its result is known even if the
 // client disconnects. Reading a stream removes nothing, so XREAD and XREADGROUP peek first: they
-// return the existing entries of all streams, or else wait for later entries.
+// return the existing entries of all streams, or else wait for later entries. A pop with a short
+// timeout peeks too, because it could expire before the leader wakes it for an existing element.
 //
 // Invariant: while this node runs, an element popped for a client that disconnected before the
 // result arrived is put back where it was.
@@ -112,7 +113,7 @@ class BlockedCommand final : public WaitingCommand, public router::Waiter, publi
   friend class BlockedCommands;
   enum class State : std::uint8_t {
     idle,         // waits for earlier commands
-    peeking,      // checks whether the streams have entries
+    peeking,      // checks whether the keys have elements
     waiting,      // waits for a wakeup
     taking,       // the pop is in flight
     backing_off,  // the call was rejected and will be retried
@@ -128,9 +129,11 @@ class BlockedCommand final : public WaitingCommand, public router::Waiter, publi
   void proceed();
   // Whether the client's database has moved to another keyspace.
   [[nodiscard]] bool has_database_migrated() const;
+  void peek_keys();
+  void on_keys_peeked(base::ByteView results);
   void peek_streams();
   void peek_again();
-  void on_peeked(base::ByteView results);
+  void on_streams_peeked(base::ByteView results);
   void take(Arguments args);
   void on_refused(const base::Error& error);
   void fail(const base::Error& error);
@@ -154,7 +157,7 @@ class BlockedCommand final : public WaitingCommand, public router::Waiter, publi
   std::vector<std::string> args_;
   std::size_t held_bytes_ = 0;
   State state_ = State::idle;
-  bool has_peeked_ = false;
+  bool must_peek_ = false;
   bool checks_all_keys_ = false;  // this attempt tries all keys, not only the woken key
   bool saw_wrong_type_ = false;   // a key changed type while waiting; must not hide the others
   std::optional<Unblock> unblock_reason_;  // set when the command must stop waiting

@@ -31,13 +31,13 @@ void BlockedCommand::peek_streams() {
 
 void BlockedCommand::peek_again() {
   all_.server_.router.leave(*this);
-  has_peeked_ = false;
+  must_peek_ = true;
   wait_request.marks.clear();
   proceed();
 }
 
 // The results are an error, or whether entries exist and the ids after which to wait otherwise.
-void BlockedCommand::on_peeked(base::ByteView results) {
+void BlockedCommand::on_streams_peeked(base::ByteView results) {
   ResultReader reader(results);
   ResultValue finds;
   ResultValue mark;
@@ -48,7 +48,7 @@ void BlockedCommand::on_peeked(base::ByteView results) {
     client.on_served(render_, began_, results);
     return;
   }
-  has_peeked_ = true;
+  must_peek_ = false;
   wait_request.is_new = false;
   const std::vector<base::ByteView> args(args_.begin(), args_.end());
   codec::CommandBuilder unused;

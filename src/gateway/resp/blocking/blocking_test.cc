@@ -153,6 +153,13 @@ TEST_F(Blocking, LaterPipelinedCommandsWait) {
   EXPECT_EQ(later(*client_), "*2\r\n$1\r\nl\r\n$1\r\nx\r\n:2\r\n+PONG\r\n");
 }
 
+TEST_F(Blocking, TheConnectionContinuesAfterARequestInTwoPartsThatIsAnsweredAtOnce) {
+  third_->command("XADD s 1-1 f v");
+  EXPECT_EQ(client_->ask("XREAD BLOCK 0 STR"), "");
+  EXPECT_TRUE(client_->ask("EAMS s 0\r\n").contains("1-1"));
+  EXPECT_EQ(client_->command("PING"), "+PONG\r\n");
+}
+
 TEST_F(Blocking, AClientThatGoesTakesNothingAlong) {
   block(*client_, "BLPOP l 0");
   block(*other_, "BLPOP l 0");
@@ -195,6 +202,38 @@ TEST_F(Blocking, ATimeoutThatFindsAnElementOnItsWayGivesIt) {
   EXPECT_EQ(client_->take(), "");
   world_.router.release();
   EXPECT_EQ(later(*client_), "*2\r\n$1\r\nl\r\n$1\r\nx\r\n");
+}
+
+TEST_F(Blocking, ATimeoutShorterThanTheRoundTripToTheLeaderHidesNoElementAndNoError) {
+  third_->command("RPUSH l a b c");
+  third_->command("ZADD z 1 m");
+  third_->command("SET s v");
+  world_.router.loses_wakeups = true;
+  const auto reply_to = [this](const char* command) {
+    std::string reply = client_->command(command);
+    world_.run(Duration::milliseconds(10));
+    return reply + client_->take();
+  };
+  EXPECT_EQ(reply_to("BLPOP none l s 0.001"), "*2\r\n$1\r\nl\r\n$1\r\na\r\n");
+  EXPECT_EQ(reply_to("BLMOVE l m LEFT LEFT 0.001"), "$1\r\nb\r\n");
+  EXPECT_EQ(reply_to("BZPOPMIN z 0.001"), "*3\r\n$1\r\nz\r\n$1\r\nm\r\n$1\r\n1\r\n");
+  EXPECT_TRUE(reply_to("BLPOP none s l 0.001").starts_with("-WRONGTYPE"));
+  EXPECT_TRUE(reply_to("BLMOVE s m LEFT LEFT 0.001").starts_with("-WRONGTYPE"));
+  const std::uint64_t writes = world_.router.writes;
+  EXPECT_EQ(reply_to("BLPOP none 0.001"), kNothing);
+  EXPECT_EQ(world_.router.writes, writes) << "polling an empty list writes nothing to the log";
+}
+
+TEST_F(Blocking, AShortTimeoutExpiresWithoutAnErrorIfNoLeaderAnswers) {
+  for (const auto code : {base::ErrorCode::no_leader, base::ErrorCode::deadline_exceeded}) {
+    world_.router.before_call = [this, code](const router::Call& call) {
+      EXPECT_LE(call.deadline, world_.executor.now() + Duration::seconds(1));
+      return std::optional(base::Error{code, {}});
+    };
+    block(*client_, "BLPOP l 0.5");
+    world_.run(Duration::seconds(1));
+    EXPECT_EQ(client_->take(), kNothing);
+  }
 }
 
 TEST_F(Blocking, ATimeoutLongOverWithoutAnOutcomeSaysSoAndLosesNothing) {

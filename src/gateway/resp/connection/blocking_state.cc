@@ -93,8 +93,10 @@ void BlockingState::forget_command() {
 Slot& BlockingState::end_blocked() {
   forget_command();
   client_.blocked = false;
-  if (socket_.unparsed_bytes() > 0) {
-    socket_.stop_reading();  // buffered input is delivered again when reading resumes
+  // Buffered input is delivered again when reading resumes. If the command ends while it is being
+  // dispatched, the parser simply continues, and nothing would resume the reading.
+  if (socket_.unparsed_bytes() > 0 && !socket_.is_processing_input()) {
+    socket_.stop_reading();
   }
   return *std::exchange(blocked_slot_, nullptr);
 }

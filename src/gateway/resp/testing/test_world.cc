@@ -149,7 +149,7 @@ void StateRouter::leave(router::Waiter& waiter) {
 
 void StateRouter::call_waiters(ShardState& state) {
   executor_.post([this, &state, alive = std::weak_ptr<int>(alive_)] {
-    if (alive.expired()) {
+    if (alive.expired() || loses_wakeups) {
       return;
     }
     for (const router::Wakeup& turn : state.room().wake_next(executor_.now())) {

@@ -77,6 +77,7 @@ class StateRouter final : public router::Router {
   bool answer_later = false;  // in a separate turn
   bool hold = false;          // no answers until release()
   void release();
+  bool loses_wakeups = false;  // as if the leader were too far away for them to arrive in time
   // Called before each call. If it returns an error, the call fails with it and has no effect.
   std::function<std::optional<base::Error>(const router::Call&)> before_call;
   bool omits_write_results = false;  // a write succeeds without results, and has no effect
