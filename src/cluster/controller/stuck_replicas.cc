@@ -62,7 +62,7 @@ std::vector<placement::Step> StuckReplicas::removals(placement::ClusterInfo& clu
   std::map<Replica, std::string> stuck;
   for (const auto& [replica, since] : silent_since_) {
     if (now - since >= kSilenceMax) {
-      stuck[replica] = "it does not answer the leader";
+      stuck[replica] = "it does not answer the leader, or its snapshots fail";
     }
   }
   for (const placement::NodeInfo& node : cluster_info.nodes) {

@@ -2,7 +2,8 @@
 // plan then adds a fresh learner, possibly on the same node. There are two kinds:
 // - A replica whose node reports that it has lost its state.
 // - A learner that does not answer. Its leader may hold a late acknowledgement from an earlier
-//   replica on that node, and then never sends it the log.
+//   replica on that node, and then never sends it the log. A learner whose snapshots keep failing
+//   is reported in the same way.
 // Threads: one reactor.
 #pragma once
 

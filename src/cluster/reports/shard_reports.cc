@@ -33,7 +33,8 @@ std::uint64_t operations_of(const replica::Counters& counters) {
   return counters.commands + counters.lease_reads + counters.barrier_reads + counters.local_reads;
 }
 
-ShardReport report_of(model::ShardId shard, const replica::Replica& replica) {
+ShardReport report_of(model::ShardId shard, const replica::Replica& replica,
+                      const store::Store& store) {
   const protocol::ProtocolStatus status = replica.status().protocol;  // also valid when quiesced
   ShardReport report{.shard = shard,
                      .term = status.term,
@@ -46,11 +47,14 @@ ShardReport report_of(model::ShardId shard, const replica::Replica& replica) {
     const bool is_known = peer != status.peers.end();
     const bool learns =
         std::ranges::find(now.learners, member.id, &model::Member::id) != now.learners.end();
+    const bool has_caught_up = is_known && is_current(*peer, status);
+    // The shard's repair waits for such a learner, unless the controller replaces it.
+    const bool is_stuck = learns && !has_caught_up && store.is_snapshot_failing(shard, member.id);
     report.replicas.push_back(
         {.node = member.id,
          .votes = !learns,
-         .is_current = is_known && is_current(*peer, status),
-         .answers = is_known && peer->recently_active,
+         .is_current = has_caught_up,
+         .answers = is_known && peer->recently_active && !is_stuck,
          // A node with a full disk would hand leadership back at once, and stall the shard.
          .unfit = is_known && (peer->unfit || peer->disk_full),
          .log_only = member.is_log_only,
@@ -141,7 +145,7 @@ std::vector<ShardReport> ShardReports::local_leader_reports(
       reports.back().operations = 0;
       continue;
     }
-    ShardReport& report = reports.emplace_back(report_of(shard, replica));
+    ShardReport& report = reports.emplace_back(report_of(shard, replica, parts_.store));
     const std::uint64_t operations = operations_of(replica.counters());
     Count& before = counted_.try_emplace(shard, Count{operations, now}).first->second;
     const base::Duration passed = now - before.at;

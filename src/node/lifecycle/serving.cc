@@ -241,6 +241,11 @@ void Serving::on_install_waits(model::ShardId shard, const base::Error& reason) 
                                            shard.value(), base::text_of(reason.code)));
 }
 
+void Serving::on_snapshots_fail(model::ShardId shard, model::NodeId to, const base::Error& reason) {
+  node_.log(LogLevel::warning, fmt::format("shard {}: snapshots for node {} keep failing: {}",
+                                           shard.value(), to.value(), reason.to_string()));
+}
+
 void Serving::on_checkpoint_failed(const base::Error& reason) {
   node_.log(LogLevel::error, "checkpoint failed: " + reason.to_string());
 }

@@ -48,6 +48,8 @@ class Serving final : public peer::TransportHandler,
     node_.listener.on_state_hash(shard, index, hash);
   }
   void on_install_waits(model::ShardId shard, const base::Error& reason) override;
+  void on_snapshots_fail(model::ShardId shard, model::NodeId to,
+                         const base::Error& reason) override;
   void on_checkpoint_failed(const base::Error& reason) override;
   void on_damage(const std::optional<base::Error>& damage) override;
   void on_log_damage(const base::Error& damage) override;

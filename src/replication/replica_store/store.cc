@@ -105,6 +105,10 @@ bool Store::is_diverged(model::ShardId shard) const { return impl_->is_diverged(
 
 QuarantineStatus Store::quarantine_status() const { return impl_->quarantine_status(); }
 
+bool Store::is_snapshot_failing(model::ShardId shard, model::NodeId to) const {
+  return impl_->sender().is_failing(shard, to);
+}
+
 bool Store::is_deleting() const { return impl_->is_deleting(); }
 
 void Store::set_suspended(bool suspended) { exclusive().set_suspended(suspended); }

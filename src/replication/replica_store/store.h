@@ -86,6 +86,8 @@ class StoreListener {
   virtual void on_state_hash(model::ShardId, model::LogIndex, std::uint64_t) {}
   // A snapshot cannot be ingested now; it will be retried.
   virtual void on_install_waits(model::ShardId, const base::Error&) {}
+  // Every attempt to send a snapshot to that node has failed for a while; the attempts continue.
+  virtual void on_snapshots_fail(model::ShardId, model::NodeId, const base::Error&) {}
   // A checkpoint failed; proposals are refused once memory is short.
   virtual void on_checkpoint_failed(const base::Error&) {}
   // Stored data is damaged and is being fetched from other nodes; empty when the repair is done.
@@ -209,6 +211,8 @@ class Store final {
   // For all current and future replicas. After a restart a node must wait out its promises, so the
   // caller stores a longer lease durably first, and passes it again before any shard is opened.
   void set_timeouts(const model::Timeouts& timeouts);
+  // Whether the latest attempt to send a snapshot of the shard to that node has just failed.
+  [[nodiscard]] bool is_snapshot_failing(model::ShardId shard, model::NodeId to) const;
   // True while a replica is being deleted: the engine may still hold its keys.
   [[nodiscard]] bool is_deleting() const;
   // Skips the entry at which the replica lacks a table: by a snapshot, or on a leader by a

@@ -89,6 +89,23 @@ TEST_F(PlacementTest, ALearnerThatStaysSilentOnALiveNodeIsAddedAgain) {
   expect_filled(3, 18, 3);
 }
 
+TEST_F(PlacementTest, ALearnerWhoseSnapshotsKeepFailingIsAddedAgain) {
+  start_cluster();
+  create_slots(R"("shards":1)");
+  Options refusing = joining("n1:7");
+  refusing.store.snapshots_incoming_max = 0;
+  start(3, std::move(refusing));
+  ASSERT_TRUE(run_until([this] { return machines_[3]->ready; }));
+  change("n1", R"("draining":true)");
+  const auto is_learning = [this] {
+    return !store(1).find(kFirst)->protocol().configuration().learners.empty();
+  };
+  ASSERT_TRUE(run_until(is_learning));
+  EXPECT_FALSE(run_until([&] { return !is_learning(); }, Duration::seconds(25)));
+  EXPECT_TRUE(run_until([&] { return !is_learning(); }, Duration::seconds(15)));
+  EXPECT_TRUE(run_until(is_learning));
+}
+
 TEST_F(PlacementTest, ReplicasAreSpreadOverZonesByDefault) {
   start_cluster();
   join(3, {{"zone", "c"}});

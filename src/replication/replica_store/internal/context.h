@@ -47,6 +47,9 @@ class Context {
   virtual void on_installed(model::ShardId shard, model::LogIndex index) = 0;
   // As StoreListener::on_install_waits().
   virtual void on_install_waits(model::ShardId shard, const base::Error& reason) = 0;
+  // As StoreListener::on_snapshots_fail().
+  virtual void on_snapshots_fail(model::ShardId shard, model::NodeId to,
+                                 const base::Error& reason) = 0;
   // Stops the replica and removes it from the store. Null if the shard is not open here.
   [[nodiscard]] virtual std::unique_ptr<replica::Replica> close(model::ShardId shard) = 0;
   // As Store::delete_keyspace_shard().

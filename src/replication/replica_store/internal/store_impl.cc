@@ -468,6 +468,13 @@ void Store::Impl::on_install_waits(model::ShardId shard, const base::Error& reas
   }
 }
 
+void Store::Impl::on_snapshots_fail(model::ShardId shard, model::NodeId to,
+                                    const base::Error& reason) {
+  if (listener_ != nullptr) {
+    listener_->on_snapshots_fail(shard, to, reason);
+  }
+}
+
 void Store::Impl::on_replaced(model::ShardId shard, model::LogIndex index) {
   quarantine_.on_replaced(shard, index);
   checkpointer_.on_state_stored(shard, index);

@@ -79,6 +79,7 @@ class Store::Impl final : public Context, public replica::Host {
                                         const std::string& reason);
   [[nodiscard]] QuarantineStatus quarantine_status() const { return quarantine_.status(); }
   [[nodiscard]] base::Budget& record_budget() { return budgets_.records; }
+  [[nodiscard]] const SnapshotSender& sender() const { return sender_; }
   [[nodiscard]] bool is_deleting() const {
     return deletions_.any() || rollback_.defers_any_deletion();
   }
@@ -101,6 +102,8 @@ class Store::Impl final : public Context, public replica::Host {
   void stop_reactors() override;
   [[nodiscard]] replica::Replica* find(model::ShardId shard) override;
   void on_install_waits(model::ShardId shard, const base::Error& reason) override;
+  void on_snapshots_fail(model::ShardId shard, model::NodeId to,
+                         const base::Error& reason) override;
   void on_installed(model::ShardId shard, model::LogIndex index) override;
   void on_damage(const base::Error& damage) override { repair_.begin(damage); }
   [[nodiscard]] bool is_damaged() const override { return repair_.active(); }

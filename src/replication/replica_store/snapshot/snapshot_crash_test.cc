@@ -9,6 +9,8 @@
 #include <cstdint>
 #include <memory>
 #include <string>
+#include <utility>
+#include <vector>
 
 namespace ostraka::store::testing {
 namespace {
@@ -146,6 +148,30 @@ TEST(SnapshotRefused, AFullDiskIsWaitedOut) {
 TEST(SnapshotRefused, AnEngineHasSomeSecondsToBeReopened) {
   EXPECT_TRUE(outlives(base::ErrorCode::io_error, base::Duration::seconds(3)));
   EXPECT_FALSE(outlives(base::ErrorCode::io_error, base::Duration::seconds(15)));
+}
+
+TEST(SnapshotRefused, TheLeaderReportsOnlyLastingFailures) {
+  struct Listener final : StoreListener {
+    void on_snapshots_fail(model::ShardId, model::NodeId to, const base::Error& reason) override {
+      reports.emplace_back(to, reason.context);
+    }
+    std::vector<std::pair<model::NodeId, std::string>> reports;
+  } listener;
+  model::NodeId node;
+  const std::unique_ptr<Cluster> cluster = follower_behind(false, node);
+  cluster->machine(cluster->leader()).process->store->set_listener(&listener);
+  cluster->restart(node);
+  Process& process = *cluster->machine(node).process;
+  process.engine->refuse_tables(base::ErrorCode::disk_full);
+  cluster->run(base::Duration::seconds(25));
+  EXPECT_TRUE(listener.reports.empty());
+  cluster->run(base::Duration::seconds(25));
+  const decltype(listener.reports) once{{node, "the node refuses it"}};
+  EXPECT_EQ(listener.reports, once);
+  process.engine->refuse_tables(std::nullopt);
+  EXPECT_TRUE(cluster->run_until([&] { return cluster->converged(); })) << cluster->describe();
+  cluster->run(base::Duration::seconds(35));
+  EXPECT_EQ(listener.reports, once);
 }
 
 // The pure part: the starting state computed from a checkpoint and a log.

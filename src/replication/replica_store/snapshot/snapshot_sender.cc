@@ -17,6 +17,10 @@ namespace {
 
 constexpr base::Duration kTimerInterval = base::Duration::milliseconds(20);
 constexpr std::uint64_t kBytesPerTimeout = std::uint64_t{128} << 20;
+// Attempts fail routinely for a moment, while the receiver is busy or the leader applies its log.
+constexpr base::Duration kReportFailuresAfter = base::Duration::seconds(30);
+// The protocol asks again after its next heartbeat.
+constexpr base::Duration kRetryWithin = base::Duration::seconds(2);
 
 // A shard may have been split before this node joined its group. The snapshot must be from after
 // the join, or it would cover keys that the node holds for another shard. The state of a leader
@@ -160,6 +164,10 @@ void SnapshotSender::want(const Wanted& wanted) {
       return;
     }
   }
+  // After a pause, this request does not continue the earlier attempts.
+  if (!is_failing(wanted.shard, wanted.request.to)) {
+    failures_.erase({wanted.shard, wanted.request.to});
+  }
   wanted_.push_back(wanted);
   // Deferred, because this is called from within a protocol step.
   context_.environment().executor.post(guard_.wrap([this] { start_next(); }));
@@ -186,7 +194,13 @@ void SnapshotSender::on_reply(model::NodeId from, const SnapshotReply& reply) {
                         .repairs = std::exchange(transfer.repairs, true),
                         .needs_keys = true});
   }
-  finish(transfer.id, reply.kind == ReplyKind::installed);
+  if (reply.kind == ReplyKind::installed) {
+    finish(transfer.id, {});
+    return;
+  }
+  finish(transfer.id,
+         base::fail(base::error_code_from(reply.error).value_or(base::ErrorCode::malformed),
+                    transfer.end_sent ? "the node cannot install it" : "the node refuses it"));
 }
 
 void SnapshotSender::on_disconnected(model::NodeId peer) {
@@ -197,7 +211,7 @@ void SnapshotSender::on_disconnected(model::NodeId peer) {
     }
   }
   for (const std::uint64_t id : broken) {
-    finish(id, false);
+    finish(id, base::fail(base::ErrorCode::connection_closed));
   }
 }
 
@@ -210,8 +224,15 @@ void SnapshotSender::forget(model::ShardId shard) {
     }
   }
   for (const std::uint64_t id : over) {
-    finish(id, false);
+    finish(id, base::fail(base::ErrorCode::shutting_down));
   }
+  std::erase_if(failures_, [shard](const auto& each) { return each.first.first == shard; });
+}
+
+bool SnapshotSender::is_failing(model::ShardId shard, model::NodeId to) const {
+  const auto found = failures_.find({shard, to});
+  return found != failures_.end() && context_.environment().executor.now() - found->second.last <=
+                                         context_.options().snapshot_timeout + kRetryWithin;
 }
 
 void SnapshotSender::report_in_flight(model::ShardId shard, CatchUpTracker& tracker) const {
@@ -231,22 +252,32 @@ void SnapshotSender::start_next() {
   }
 }
 
-bool SnapshotSender::can_export(const Wanted& wanted, replica::Replica& replica) const {
+base::Status SnapshotSender::check_export(const Wanted& wanted, replica::Replica& replica) const {
   const kv::StateMachine& state = replica.state_machine();
   const model::NodeId to = wanted.request.to;
+  // The requester may not lead yet, because a replication engine can catch up its followers before
+  // it serves.
+  if (replica.protocol().status().term != wanted.term) {
+    return base::fail(base::ErrorCode::not_leader);
+  }
   // The receiver tells a log-only state from an empty one by its cluster version.
   const bool has_content = omits_keys(state, to) && !wanted.needs_keys
                                ? state.cluster_version() >= model::kClusterVersionLogReplicas
                                : !state.is_log_only();
-  // The requester may not lead yet, because a replication engine can catch up its followers before
-  // it serves. The storage engine must hold the announced state; after a reopening it may not,
-  // whatever the replica remembers.
-  return has_content && replica.protocol().status().term == wanted.term &&
-         replica.write_out() == state.applied() && !context_.is_diverged(wanted.shard) &&
-         state.applied() >= wanted.request.at_least && state.configuration() != nullptr &&
-         !is_absorbed(state) &&
-         (!state.bounds().has_value() || has_member(*members_of(wanted.shard, replica), to)) &&
-         engine_holds(context_, wanted.shard, state).value_or(false);
+  if (!has_content || context_.is_diverged(wanted.shard) || is_absorbed(state)) {
+    return base::fail(base::ErrorCode::not_found, "this replica has no usable state");
+  }
+  if (state.applied() < wanted.request.at_least || state.configuration() == nullptr ||
+      (state.bounds().has_value() && !has_member(*members_of(wanted.shard, replica), to))) {
+    return base::fail(base::ErrorCode::busy, "this replica has not applied its log");
+  }
+  // After a reopening, the storage engine may lack the state that the replica remembers.
+  const bool is_written = replica.write_out() == state.applied();
+  OSTRAKA_ASSIGN(const bool is_stored, engine_holds(context_, wanted.shard, state));
+  if (!is_written || !is_stored) {
+    return base::fail(base::ErrorCode::busy, "the storage engine lacks this replica's state");
+  }
+  return {};
 }
 
 void SnapshotSender::start(const Wanted& wanted) {
@@ -256,7 +287,8 @@ void SnapshotSender::start(const Wanted& wanted) {
   }
   kv::StateMachine& state = replica->state_machine();
   const model::Term term = replica->protocol().status().term;
-  if (!can_export(wanted, *replica)) {
+  if (const base::Status possible = check_export(wanted, *replica); !possible.has_value()) {
+    note_result(wanted.shard, wanted.request.to, possible);
     if (!wanted.repairs) {
       replica->snapshot_sent(wanted.request.to, wanted.request.at_least, false);
     }
@@ -322,7 +354,7 @@ void SnapshotSender::on_exported(std::uint64_t id) {
     if (transfer.work->status.error().code == base::ErrorCode::corruption) {
       context_.on_damage(transfer.work->status.error());
     }
-    finish(id, false);
+    finish(id, transfer.work->status);
     return;
   }
   std::erase_if(transfer.work->tables,
@@ -389,7 +421,7 @@ void SnapshotSender::on_chunk_read(std::uint64_t id) {
   Transfer& transfer = *found->second;
   transfer.job_running = false;
   if (!transfer.work->status.has_value()) {
-    finish(id, false);
+    finish(id, transfer.work->status);
     return;
   }
   transfer.checksum = base::hash64(transfer.work->piece, transfer.checksum);
@@ -465,7 +497,7 @@ void SnapshotSender::on_timer() {
     }
   }
   for (const std::uint64_t id : late) {
-    finish(id, false);
+    finish(id, base::fail(base::ErrorCode::deadline_exceeded, "the node does not answer"));
   }
   for (const std::uint64_t id : ids) {
     if (const auto found = active_.find(id); found != active_.end()) {
@@ -488,10 +520,27 @@ void SnapshotSender::remove_files(const std::shared_ptr<Work>& work) {
       [] {});
 }
 
-void SnapshotSender::finish(std::uint64_t id, bool ok) {
+void SnapshotSender::note_result(model::ShardId shard, model::NodeId to,
+                                 const base::Status& result) {
+  if (result.has_value()) {
+    failures_.erase({shard, to});
+    return;
+  }
+  const base::Instant now = context_.environment().executor.now();
+  Failures& failures = failures_.try_emplace({shard, to}, Failures{now, now}).first->second;
+  failures.last = now;
+  if (now - failures.first >= kReportFailuresAfter) {
+    failures.first = now;
+    context_.on_snapshots_fail(shard, to, result.error());
+  }
+}
+
+void SnapshotSender::finish(std::uint64_t id, const base::Status& result) {
   const auto found = active_.find(id);
   const std::unique_ptr<Transfer> transfer = std::move(found->second);
   active_.erase(found);
+  const bool ok = result.has_value();
+  note_result(transfer->shard, transfer->to, result);
   sent_ += ok ? 1U : 0U;
   if (transfer->exported) {
     remove_files(transfer->work);

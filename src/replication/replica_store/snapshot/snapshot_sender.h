@@ -4,7 +4,7 @@
 // A snapshot is sent only if the engine itself holds the announced index and bounds. A window of
 // chunks is in flight, and a blocking job reads the next chunk when the window has room. A broken
 // connection, a rejection or a timeout ends the transfer, and the protocol requests a new snapshot.
-// snapshot_receiver.h describes the other side.
+// Only lasting failures are reported. snapshot_receiver.h describes the other side.
 //
 // Bounds: one transfer per shard and peer, and a limited number in total; the others wait.
 // Threads: one reactor.
@@ -26,6 +26,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <utility>
 
 namespace ostraka::store {
 
@@ -43,6 +44,8 @@ class SnapshotSender {
   void forget(model::ShardId shard);
   // Reports this shard's snapshots in flight to the tracker.
   void report_in_flight(model::ShardId shard, CatchUpTracker& tracker) const;
+  // Whether the last attempt failed, and the next one has not yet outlasted its timeout.
+  [[nodiscard]] bool is_failing(model::ShardId shard, model::NodeId to) const;
   [[nodiscard]] std::uint32_t active() const { return static_cast<std::uint32_t>(active_.size()); }
   [[nodiscard]] std::uint64_t sent() const { return sent_; }
 
@@ -56,10 +59,15 @@ class SnapshotSender {
     bool repairs = false;     // requested by the peer; the protocol is not involved
     bool needs_keys = false;  // the peer has refused a snapshot without keys
   };
+  // Consecutive failed attempts.
+  struct Failures {
+    base::Instant first;  // since the last report
+    base::Instant last;
+  };
 
   void want(const Wanted& wanted);
   void start_next();
-  [[nodiscard]] bool can_export(const Wanted& wanted, replica::Replica& replica) const;
+  [[nodiscard]] base::Status check_export(const Wanted& wanted, replica::Replica& replica) const;
   void start(const Wanted& wanted);
   void begin_export(Transfer& transfer);
   void on_exported(std::uint64_t id);
@@ -70,11 +78,13 @@ class SnapshotSender {
   void send_pending(Transfer& transfer);
   void on_timer();
   void remove_files(const std::shared_ptr<Work>& work);
-  void finish(std::uint64_t id, bool ok);
+  void finish(std::uint64_t id, const base::Status& result);
+  void note_result(model::ShardId shard, model::NodeId to, const base::Status& result);
 
   Context& context_;
   std::map<std::uint64_t, std::unique_ptr<Transfer>> active_;
   std::deque<Wanted> wanted_;
+  std::map<std::pair<model::ShardId, model::NodeId>, Failures> failures_;
   std::uint64_t last_id_;
   std::uint64_t sent_ = 0;
   base::Instant booked_until_;  // reserved by the chunks of rate-limited transfers
