@@ -4,6 +4,7 @@
 #include "base/glob.h"
 #include "base/testing/one_of_test.h"
 #include "gateway/resp/testing/test_world.h"
+#include "model/cluster_version.h"
 
 #include <cstddef>
 #include <cstdint>
@@ -21,9 +22,13 @@ using gateway::resp::testing::World;
 
 constexpr std::size_t kCommandsMax = 64;
 
+// The front end assumes this version. An older shard would store a sparse string of 512 MB whole.
+void use_newest_version(World& world) { world.router.raise_version(model::kClusterVersionNewest); }
+
 // Raw bytes in two pieces.
 void raw(base::ByteView input) {
   World world;
+  use_newest_version(world);
   const std::unique_ptr<Client> client = world.connect();
   client->send(std::string(input.substr(0, input.size() / 2)));
   world.settle();
@@ -40,6 +45,7 @@ void raw(base::ByteView input) {
 void commands(base::ByteView input) {
   std::optional<gateway::resp::testing::ScriptedView> view;  // outlives the servers
   World world;
+  use_newest_version(world);
   view.emplace(world.router, 0);
   gateway::resp::Options options;
   options.cluster = &*view;

@@ -10,7 +10,6 @@ constexpr std::uint8_t kNew = 1;
 
 bool read_wait_request(base::Reader& in, WaitRecord& record) {
   const std::uint64_t waited = in.varint();
-  record.waited = base::Duration::microseconds(static_cast<std::int64_t>(waited));
   const std::uint8_t flags = in.u8();
   record.wait_request.is_new = flags == kNew;
   record.wait_request.type = static_cast<codec::DataType>(in.u8());
@@ -20,6 +19,7 @@ bool read_wait_request(base::Reader& in, WaitRecord& record) {
   if (waited > kWaitedMsMax * 1000 || flags > kNew || keys == 0 || keys > in.remaining()) {
     return false;
   }
+  record.waited = base::Duration::microseconds(static_cast<std::int64_t>(waited));
   record.wait_request.keys.clear();
   for (std::uint64_t i = 0; i < keys && in.ok(); ++i) {
     record.wait_request.keys.emplace_back(in.bytes());
