@@ -17,7 +17,7 @@ void parse(const std::string& text) {
     OSTRAKA_ASSERT(!scenario.error().context.empty(), "it says what is wrong");
     return;
   }
-  OSTRAKA_ASSERT(!scenario->workloads.empty(), "somebody does something");
+  OSTRAKA_ASSERT(scenario->is_swarm || !scenario->workloads.empty(), "a scenario has workloads");
 }
 
 }  // namespace

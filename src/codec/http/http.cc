@@ -79,15 +79,16 @@ base::Result<bool> HttpRequestParser::next(base::ByteView& in) {
     while (in.starts_with("\r\n")) {
       in.remove_prefix(2);
     }
-    const std::size_t end = in.substr(0, limits_.head_bytes_max).find(kHeadEnd);
+    const base::ByteView head = in.substr(0, limits_.head_bytes_max);
+    const std::size_t end = head.find(kHeadEnd);
     if (end == std::string_view::npos) {
+      // Rejects a client of another protocol at once, instead of waiting for the rest of the head.
+      if (const std::size_t line_end = head.find("\r\n"); line_end != std::string_view::npos) {
+        OSTRAKA_TRY(parse_request_line(head.substr(0, line_end)));
+        request_ = {};
+      }
       if (in.size() >= limits_.head_bytes_max) {
         return base::fail(base::ErrorCode::too_large, "HTTP request: head");
-      }
-      // Rejects a client of another protocol at once, instead of waiting for the rest of the head.
-      if (const std::size_t line_end = in.find("\r\n"); line_end != std::string_view::npos) {
-        OSTRAKA_TRY(parse_request_line(in.substr(0, line_end)));
-        request_ = {};
       }
       return false;
     }

@@ -209,9 +209,16 @@ std::string set_role(User& user, std::string_view name) {
 }
 
 std::string patterns_of(char sign, bool has_all, const std::vector<std::string>& patterns) {
-  return has_all ? fmt::format("{}*", sign)
-                 : fmt::format("{}{}", patterns.empty() ? "" : std::string(1, sign),
-                               fmt::join(patterns, fmt::format(" {}", sign)));
+  if (has_all) {
+    return fmt::format("{}*", sign);
+  }
+  std::string text;
+  for (const std::string& pattern : patterns) {
+    // Only a key pattern can be empty, and a lone "~" could not be loaded again.
+    text += fmt::format("{}{}{}{}", text.empty() ? "" : " ", pattern.empty() ? "%RW" : "", sign,
+                        pattern);
+  }
+  return text;
 }
 
 std::shared_ptr<User> make_default(const CommandCatalog& catalog) {
