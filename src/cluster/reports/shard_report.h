@@ -23,7 +23,7 @@ struct ReportedReplica {
   model::NodeId node;
   bool votes = false;
   bool is_current = false;  // has nearly all of the log
-  bool answers = false;     // has answered recently, and is no learner whose snapshots fail
+  bool answers = false;     // replied recently; cleared for a learner while its snapshots fail
   bool unfit = false;       // unfit to lead; not sent at cluster version 2
   // These two occur from cluster version 6 on.
   bool log_only = false;

@@ -102,6 +102,12 @@ TEST_F(PlacementTest, ALearnerWhoseSnapshotsKeepFailingIsAddedAgain) {
   };
   ASSERT_TRUE(run_until(is_learning));
   EXPECT_FALSE(run_until([&] { return !is_learning(); }, Duration::seconds(25)));
+  // The removal ends the attempts, so the reason must be in the log before it.
+  std::size_t warnings = 0;
+  for (std::size_t i = 0; i < 3; ++i) {
+    warnings += machines_[i]->log.count("snapshots for node 4 keep failing: ");
+  }
+  EXPECT_EQ(warnings, 1U);
   EXPECT_TRUE(run_until([&] { return !is_learning(); }, Duration::seconds(15)));
   EXPECT_TRUE(run_until(is_learning));
 }

@@ -163,9 +163,9 @@ TEST(SnapshotRefused, TheLeaderReportsOnlyLastingFailures) {
   cluster->restart(node);
   Process& process = *cluster->machine(node).process;
   process.engine->refuse_tables(base::ErrorCode::disk_full);
-  cluster->run(base::Duration::seconds(25));
+  cluster->run(base::Duration::seconds(12));
   EXPECT_TRUE(listener.reports.empty());
-  cluster->run(base::Duration::seconds(25));
+  cluster->run(base::Duration::seconds(16));
   const decltype(listener.reports) once{{node, "the node refuses it"}};
   EXPECT_EQ(listener.reports, once);
   process.engine->refuse_tables(std::nullopt);

@@ -18,7 +18,8 @@ namespace {
 constexpr base::Duration kTimerInterval = base::Duration::milliseconds(20);
 constexpr std::uint64_t kBytesPerTimeout = std::uint64_t{128} << 20;
 // Attempts fail routinely for a moment, while the receiver is busy or the leader applies its log.
-constexpr base::Duration kReportFailuresAfter = base::Duration::seconds(30);
+// The controller removes a learner after 30 s of failures, and the reason must be logged by then.
+constexpr base::Duration kReportFailuresAfter = base::Duration::seconds(15);
 // The protocol asks again after its next heartbeat.
 constexpr base::Duration kRetryWithin = base::Duration::seconds(2);
 
