@@ -1,5 +1,6 @@
 #include "cluster/agent/shard_map_builder.h"
 
+#include "base/assert.h"
 #include "cluster/directory/keyspace_definition.h"
 #include "cluster/directory/reported_bounds.h"
 
@@ -30,8 +31,7 @@ bool begins_in(const model::ShardBounds& range, const model::ShardBounds& shard)
   return shard.keyspace == range.keyspace && range.holds(shard.lower);
 }
 
-bool covers_exactly(const std::vector<model::ShardRecord>& shards,
-                    const model::ShardBounds& range) {
+bool covers_exactly(std::span<const model::ShardRecord> shards, const model::ShardBounds& range) {
   const auto has_gap = [](const model::ShardRecord& left, const model::ShardRecord& right) {
     return left.bounds.upper != right.bounds.lower;
   };
@@ -40,13 +40,24 @@ bool covers_exactly(const std::vector<model::ShardRecord>& shards,
          std::ranges::adjacent_find(shards, has_gap) == shards.end();
 }
 
+bool covers_all_keys(const router::ShardMap& map) {
+  return std::ranges::all_of(map.directory().keyspaces, [&map](const auto& keyspace) {
+    const std::span<const model::ShardRecord> shards = map.shards(keyspace.id);
+    return shards.empty() || covers_exactly(shards, {});
+  });
+}
+
 }  // namespace
 
 router::ShardMap ShardMapBuilder::build(const model::Directory& directory) {
   expected_.clear();
   model::Directory copy = directory;
   apply_reports(copy.shards);
-  return router::ShardMap(std::move(copy));
+  router::ShardMap map(std::move(copy));
+  // Commands for all shards, such as FLUSHDB, would skip the keys in a gap.
+  OSTRAKA_ASSERT(covers_all_keys(map) || !covers_all_keys(router::ShardMap(directory)),
+                 "the reports leave no gap in the map");
+  return map;
 }
 
 std::optional<router::ShardMapPatch> ShardMapBuilder::patch(const router::ShardMap& map,

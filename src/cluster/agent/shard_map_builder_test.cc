@@ -11,6 +11,8 @@
 #include <algorithm>
 #include <cstdio>
 #include <ctime>
+#include <deque>
+#include <map>
 #include <set>
 #include <vector>
 
@@ -131,6 +133,124 @@ TEST_F(ShardMapPatches, AChangeBeyondTheNeighboursNeedsARebuild) {
   reports_[directory_.shards[0].id].report = {
       .shard = {}, .term = {}, .epoch = model::Epoch(9), .upper = ""};
   EXPECT_FALSE(builder_.patch(map_, directory_, directory_.shards[0].bounds).has_value());
+}
+
+// A node that was partitioned receives the leaders' reports before the directory's changes.
+class LaggingDirectory : public ShardMapPatches {
+ protected:
+  // As ShardAgent::route().
+  void route(const model::ShardBounds& changed) {
+    if (auto patch = builder_.patch(map_, directory_, changed)) {
+      map_.apply(*std::move(patch));
+    } else {
+      map_ = builder_.build(directory_);
+    }
+  }
+  static void put(const std::vector<ShardRecord>& records, model::Directory& directory) {
+    for (const ShardRecord& record : records) {
+      ASSERT_TRUE(
+          codec::replace_record(codec::directory_key(record.id), codec::encode(record), directory)
+              .has_value());
+    }
+  }
+  void commit(const std::vector<ShardRecord>& records) {
+    put(records, current_);
+    unapplied_.push_back(records);
+  }
+  // The agent may see several log entries at once, and then only the newest form of each record.
+  void apply_some_changes() {
+    std::map<model::ShardId, model::ShardBounds> changed;
+    for (std::uint64_t n = 1 + prng_.below(4); n > 0 && !unapplied_.empty(); --n) {
+      put(unapplied_.front(), directory_);
+      for (const ShardRecord& record : unapplied_.front()) {
+        changed[record.id] = record.bounds;
+      }
+      unapplied_.pop_front();
+    }
+    for (const auto& [id, bounds] : changed) {
+      route(bounds);
+    }
+  }
+  void report(const ShardRecord& shard) {
+    reports_[shard.id].report = {
+        .shard = shard.id, .term = {}, .epoch = shard.bounds.epoch, .upper = shard.bounds.upper};
+    led_.insert(shard.id);
+    const ShardRecord* const routed = map_.shard(shard.id);
+    const model::ShardBounds* const bounds =
+        routed != nullptr ? &routed->bounds : builder_.expected(shard.id);
+    if (bounds != nullptr) {
+      route(model::ShardBounds(*bounds));
+    }
+  }
+  void split_at(ShardRecord parent, const std::string& cut) {
+    ShardRecord child = expect_split(current_, parent, cut);
+    commit({child});
+    finish_split(parent, child);
+    commit({parent, child});
+  }
+  void absorb(ShardRecord left, ShardRecord right) {
+    left.bounds.upper = right.bounds.upper;
+    left.bounds.epoch = std::max(left.bounds.epoch, right.bounds.epoch).next();
+    right.merged = true;
+    commit({left, right});
+  }
+  [[nodiscard]] std::vector<ShardRecord> current_shards() const {
+    return router::ShardMap(current_).directory().shards;
+  }
+  void expect_no_gap() const {
+    for (const model::KeyspaceRecord& keyspace : directory_.keyspaces) {
+      std::string end;
+      for (const ShardRecord& shard : map_.shards(keyspace.id)) {
+        ASSERT_EQ(shard.bounds.lower, end);
+        end = shard.bounds.upper;
+      }
+      ASSERT_EQ(end, "") << "no shard has the last keys";
+    }
+  }
+  void expect_to_catch_up() {
+    while (!unapplied_.empty()) {
+      apply_some_changes();
+      expect_no_gap();
+    }
+    EXPECT_EQ(map_.directory().shards, current_shards());
+  }
+
+  model::Directory current_;
+  std::deque<std::vector<ShardRecord>> unapplied_;
+};
+
+TEST_F(LaggingDirectory, AReportOfAMergeAfterAnUnknownSplitLosesNoKeys) {
+  begin(4);
+  current_ = directory_;
+  split_at(current_shards()[1], key(2 * kSpacing));
+  absorb(current_shards()[0], current_shards()[1]);
+  report(current_shards()[0]);
+  expect_no_gap();
+  expect_to_catch_up();
+}
+
+TEST_F(LaggingDirectory, TheMapCoversAllKeysAndCatchesUp) {
+  begin(8);
+  current_ = directory_;
+  for (int step = 0; step < 5000 && !HasFailure(); ++step) {
+    const std::vector<ShardRecord> shards = current_shards();
+    const std::size_t index = prng_.below(shards.size());
+    const ShardRecord& shard = shards[index];
+    const std::string cut = key(prng_.below(4 * kSpacing));
+    const std::uint64_t kind = prng_.below(20);
+    if (kind < 7 && shard.bounds.holds(cut) && cut != shard.bounds.lower) {
+      split_at(shard, cut);
+    } else if (kind >= 7 && kind < 9 && !shard.bounds.upper.empty()) {
+      absorb(shard, shards[index + 1]);
+    } else if (kind == 9 && prng_.below(3) == 0) {
+      expect_to_catch_up();
+    } else if (kind == 10) {
+      apply_some_changes();
+    } else {
+      report(shard);
+    }
+    expect_no_gap();
+  }
 }
 
 // A measurement for `scripts/test --full`; docs/benchmarks.md has the figures.

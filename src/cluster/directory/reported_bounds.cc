@@ -3,6 +3,7 @@
 #include "cluster/directory/keyspace_definition.h"
 
 #include <cstddef>
+#include <span>
 #include <string>
 
 namespace ostraka::cluster {
@@ -11,6 +12,25 @@ namespace {
 // An empty upper bound is the end of the keyspace.
 bool is_after(const std::string& upper, const std::string& other) {
   return !other.empty() && (upper.empty() || upper > other);
+}
+
+// Whether a record after `left` begins at `upper`, or the records end before it. Otherwise the
+// directory lacks a split that preceded the merge, and the keys from `upper` on would have no
+// shard.
+bool is_known_boundary(const std::vector<model::ShardRecord>& shards, std::size_t left,
+                       const std::string& upper) {
+  bool is_inside_a_shard = false;
+  for (const model::ShardRecord& shard : std::span(shards).subspan(left + 1)) {
+    if (shard.bounds.keyspace != shards[left].bounds.keyspace ||
+        is_after(shard.bounds.lower, upper)) {
+      break;
+    }
+    if (!shard.merged && shard.bounds.lower == upper) {
+      return true;
+    }
+    is_inside_a_shard |= !shard.merged && !shard.expected && is_after(shard.bounds.upper, upper);
+  }
+  return !is_inside_a_shard;
 }
 
 // The shard at `left` now extends to `upper`, so the shards in between were merged into it.
@@ -73,10 +93,10 @@ void take_bounds(std::vector<model::ShardRecord>& shards,
     if (report.epoch == bounds.epoch && !hides_a_split(shards, i, *report.upper, heard)) {
       continue;
     }
-    if (is_after(*report.upper, bounds.upper)) {
+    if (is_after(*report.upper, bounds.upper) && is_known_boundary(shards, i, *report.upper)) {
       take_neighbours(shards, i, *report.upper);
     } else if (*report.upper != bounds.upper) {
-      continue;  // a split, not a merge
+      continue;  // a split, or a merge that the directory cannot explain yet
     }
     bounds.upper = *report.upper;
     bounds.epoch = report.epoch;

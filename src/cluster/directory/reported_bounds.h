@@ -13,7 +13,7 @@
 namespace ostraka::cluster {
 
 // `shards`: a directory's sorted records. A shard that reports a wider range than its record has
-// absorbed its neighbours.
+// absorbed its neighbours. The report is ignored if the records lack the shard that follows it.
 void take_bounds(std::vector<model::ShardRecord>& shards,
                  const std::map<model::ShardId, ReceivedShardReport>& heard);
 
