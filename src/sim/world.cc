@@ -418,6 +418,7 @@ std::string World::leader() {
 }
 
 void World::end_faults() {
+  have_faults_ended_ = true;
   countdowns_.clear();
   object_store_.end_faults();
   heal_all();

@@ -173,6 +173,7 @@ class World {
   // Ends every fault: heals links, restores clock rates and disks, upgrades first-release nodes and
   // restarts stopped nodes. Includes the added clusters.
   void end_faults();
+  [[nodiscard]] bool have_faults_ended() const { return have_faults_ended_; }
   // Lets the node refuse to start or stop itself without failing the run. It then stays down.
   void allow_refusal(const std::string& name) { may_refuse_.insert(name); }
   [[nodiscard]] const std::map<std::string, std::string>& refusals() const { return refusals_; }
@@ -241,6 +242,7 @@ class World {
   std::map<std::string, std::uint64_t> marks_;
   std::map<std::string, std::uint32_t> workloads_;
   std::int64_t think_factor_ = 1;
+  bool have_faults_ended_ = false;
   std::map<model::ShardId, std::uint64_t> requested_at_;  // entry count at the last hash request
   // The first state hash reported for each shard and index.
   std::map<std::pair<model::ShardId, model::LogIndex>, std::uint64_t> hashes_;

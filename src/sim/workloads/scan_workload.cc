@@ -162,7 +162,8 @@ void ScanWorkload::look(std::size_t at) {
 void ScanWorkload::change_shards_of_prefix() {
   constexpr std::size_t kShardsMax = 8;
   const std::size_t shards = world_.shard_inspector().shards_of(options_.database).size();
-  if (shards != 0 &&
+  // The check of convergence waits for a moment without the leftovers of a merge.
+  if (shards != 0 && !world_.have_faults_ended() &&
       world_.shard_inspector().partition_of(options_.database) == model::Partition::range) {
     const bool splits = shards < kShardsMax && prng_.chance(2, 3);
     std::ignore =
