@@ -151,6 +151,30 @@ TEST_F(LogZones, AFullLogKeepsItsVoteAndCausesAWarning) {
   EXPECT_TRUE(run_until([this] { return !show().contains(kGapWarning); }));
 }
 
+TEST_F(LogZones, ALogOnlyLeaderHandsOverWhileTheOtherVotersNeedASnapshot) {
+  begin("abwab", 2);
+  use_keyspace(R"("shards":1,"zone_replicas":{"a":2,"b":2},"log_replicas":{"w":1})");
+  ASSERT_TRUE(settles_as("Waabb"));
+  shrink_witness_log(100);
+  machines_[3]->crash();
+  machines_[4]->crash();
+  count_to(1, 50);
+  machines_[0]->crash();
+  machines_[1]->crash();
+  start(3, options_of(3));
+  start(4, options_of(4));
+  const model::ShardId id = shard();
+  ASSERT_TRUE(run_until([&] { return leader_of(id).first == 2; }));
+  ASSERT_GT(log_on(2).first_index.prev(), log_on(3).last_index);
+  ASSERT_GT(log_on(2).first_index.prev(), log_on(4).last_index);
+
+  start(1, options_of(1));
+  ASSERT_TRUE(run_until([&] { return leader_of(id).first == 1; }));
+  const std::size_t client = connect(1);
+  ASSERT_TRUE(run_until([&] { return say(client, "SELECT 17") == "OK"; }));
+  EXPECT_TRUE(run_until([&] { return say(client, "GET n") == "50"; }));
+}
+
 TEST_F(LogZones, AnUnsafeRecoveryTakesTheWritesThatOnlyTheLogHas) {
   begin("abwab", 2);
   use_keyspace(R"("shards":1,"zone_replicas":{"a":2,"b":2},"log_replicas":{"w":1})");

@@ -183,10 +183,12 @@ model::NodeId LeaderMaintenance::transferee(model::LogIndex above) const {
   const model::Configuration& now = env_.protocol.commit_quorum();
   model::NodeId best;
   model::LogIndex best_match;
-  // Voters that need a snapshot acknowledge nothing until a full replica leads and sends one.
-  const model::LogIndex stored = env_.state_machine.is_log_only() ? model::LogIndex() : above;
+  // Under a log-only leader, `above` binds only the transferee. Voters that need a snapshot
+  // acknowledge nothing until a full replica leads and sends one.
+  const auto quorum_above = env_.state_machine.is_log_only() ? model::LogIndex() : above;
   // A new primary needs no majority: it can continue without this node, or with another backup.
-  if (model::descriptor_of(env_.shard).needs_majority && !has_space(now.voters, status, stored)) {
+  if (model::descriptor_of(env_.shard).needs_majority &&
+      !has_space(now.voters, status, quorum_above)) {
     return best;
   }
   // Without another full replica, a log-only one can load the checkpoint. A slow disk is no reason
