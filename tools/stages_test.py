@@ -23,7 +23,7 @@ echo '<testsuite><testcase name="a" status="run"/><testcase name="b" status="run
 exit 8
 """
 TOOLS = ("bin/cmake", "bin/ctest", "scripts/install-deps", "tools/cost.py", "tools/unit_tests.py",
-         "build/release/bin/ostraka")
+         "tests/released/build_program", "build/release/bin/ostraka")
 
 
 @contextlib.contextmanager
@@ -38,7 +38,7 @@ def checkout():
         for script in ("scripts/test", "tools/campaign.sh"):
             shutil.copy(ROOT / script, folder / script)
         for source in ("src/a.cc", "tests/a_test.py"):
-            (folder / source).parent.mkdir()
+            (folder / source).parent.mkdir(exist_ok=True)
             (folder / source).write_text("1")
         for words in (["init"], ["commit", "--allow-empty", "--no-gpg-sign", "-m", "first"]):
             subprocess.run(["git", "-c", "user.name=a", "-c", "user.email=a@example.org", *words],
@@ -101,6 +101,22 @@ class Stages(unittest.TestCase):
                               "--simulation-percent", "1")
         self.assertEqual(re.findall(r"--runs (\d+)", "\n".join(calls)), ["2", "200", "1", "1", "1"])
 
+    def test_one_stage_of_the_full_run_gives_the_releases_to_the_upgrade_tests(self):
+        with checkout() as folder:
+            (folder / "bin/ctest").write_text('#!/bin/sh\necho "$OSTRAKA_RELEASED" >>"$CALLS"\n')
+            (folder / "tests/released/build_program").write_text("#!/bin/sh\necho old:older\n")
+            for stage in ("program", "alone"):
+                self.assertIn("old:older", run_in(folder, "--full", "--stage", stage)[1], stage)
+                self.assertNotIn("old:older", run_in(folder, "--stage", stage)[1], stage)
+
+    def test_a_skipped_long_test_shows_its_name_and_reason(self):
+        with checkout() as folder:
+            (folder / "tests/process").mkdir()
+            (folder / "tests/process/soak_test.py").write_text(
+                "print('SKIPPED: needs root\\nits nodes stop'); raise SystemExit(77)")
+            done, _ = run_in(folder, "--full", "--stage", "soak")
+        self.assertIn("soak: SKIPPED: needs root", done.stdout)
+
     def test_a_failed_build_or_test_fails_the_stage(self):
         for tool in ("cmake", "cost.py"):
             self.assertEqual(run("--stage", "cost", failing=tool)[0].returncode, 1, tool)
@@ -157,8 +173,6 @@ class Campaign(unittest.TestCase):
     def test_the_results_of_ctest_are_recorded(self):
         with checkout() as folder:
             (folder / "bin/ctest").write_text(FAILING_CTEST)
-            (folder / "tests/released").mkdir()
-            shutil.copy(folder / "bin/cmake", folder / "tests/released/build_program")
             for attempt in ("first", "resumed"):
                 done, _ = run_in(folder, "--campaign", "--stage", "upgrade")
                 self.assertEqual((done.returncode, done.stdout.splitlines()[-1]),
