@@ -2,6 +2,7 @@
 
 #include "cluster/json_fields.h"
 #include "cluster/json_text.h"
+#include "cluster/placement/placement.h"
 
 #include <fmt/format.h>
 
