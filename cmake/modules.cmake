@@ -120,11 +120,11 @@ endfunction()
 # Checks that each header is self-contained. Batched builds compile headers in groups that cannot
 # hide a missing include (_ostraka_check_headers_in_groups). In other builds, a header with a source
 # of the same name is covered by that source, which the style test requires to include it first;
-# every other header gets a generated source. The preset tidy compiles no module and has no
-# precompiled headers, so it generates a source for every header.
+# every other header gets a generated source. Compiling each source alone also finds an include that
+# only the other sources of its batch supply.
 function(_ostraka_check_headers id)
   cmake_parse_arguments(ARG "" "" "HEADERS;SOURCES;LIBRARIES" ${ARGN})
-  if(ARG_SOURCES AND NOT OSTRAKA_UNITE AND NOT CMAKE_DISABLE_PRECOMPILE_HEADERS)
+  if(ARG_SOURCES AND NOT OSTRAKA_UNITE)
     add_dependencies(check_headers ostraka_${id})
     foreach(source IN LISTS ARG_SOURCES)
       string(REGEX REPLACE "\\.cc$" ".h" header ${source})
