@@ -33,7 +33,8 @@ RECORD = "tools/tidy/clang_tidy_record.txt"
 CONFIG = ".clang-tidy"
 BATCH_BYTES = 800_000
 # With its default budget the static analyzer needs minutes for a batch, and hours for the project.
-# Only --all gives it that budget. All other checks are unaffected.
+# Only --all gives it that budget, and not in tests: it would spend five seconds per test on the
+# branches of GoogleTest's macros. All other checks are unaffected.
 SHALLOW = ("-Xclang", "-analyzer-config", "-Xclang", "max-nodes=5000")
 # These files are checked alone: two entry points cannot share a batch, and beside a replaced
 # operator new the static analyzer reports leaks in every use of a gmock matcher.
@@ -52,6 +53,9 @@ FINDING = re.compile(r"^(\S+?):\d+:\d+: (?:error|warning): .*\[(.*)\]$", re.MULT
 class Batch:
     flags: tuple[str, ...]
     sources: tuple[str, ...]
+
+    def has_tests(self) -> bool:
+        return any(name.endswith("_test.cc") for name in self.sources)
 
 
 @dataclasses.dataclass
@@ -173,7 +177,7 @@ def parse_arguments() -> argparse.Namespace:
     parser.add_argument("--build", type=Path, default=Path("build/tidy"),
                         help="has the compilation database (cmake --preset tidy)")
     parser.add_argument("--all", action="store_true",
-                        help="ignore the record, and run the static analyzer at full depth")
+                        help="ignore the record; analyze all but the tests at full depth")
     parser.add_argument("--record", action="store_true", help="update the record as files pass")
     parser.add_argument("--seconds", type=float, default=86_400, help="stop after this time")
     parser.add_argument("--jobs", type=int, default=os.cpu_count(), help="processes at a time")
@@ -191,8 +195,8 @@ def main() -> int:
     commands = read_commands(root, root / arguments.build)
     closure = included_by(root, files)
     batches = plan(root, sources_for(wanted, files & commands.keys(), closure), commands)
-    if not arguments.all:
-        batches = [dataclasses.replace(batch, flags=batch.flags + SHALLOW) for batch in batches]
+    batches = [batch if arguments.all and not batch.has_tests()
+               else dataclasses.replace(batch, flags=batch.flags + SHALLOW) for batch in batches]
     deadline = time.monotonic() + arguments.seconds
     total = Outcome()
     with concurrent.futures.ThreadPoolExecutor(arguments.jobs) as pool:

@@ -61,6 +61,17 @@ class Record(unittest.TestCase):
         self.write("src/b.cc", "int b() {\n  int* none = nullptr;\n  return *none;\n}\n")
         self.expect(1, "clang-analyzer-core.NullDereference", "--all")
 
+    def test_only_all_analyzes_at_full_depth_and_not_in_tests(self):
+        deep = "int b() {\n  int n = 0;\n" + "  n += 1;\n" * 3000
+        deep += "  int* none = nullptr;\n  return n + *none;\n}\n"
+        self.write("src/b.cc", deep)
+        self.expect(0, "1 passed")
+        self.expect(1, "clang-analyzer-core.NullDereference", "--all")
+        (self.root / "src/b.cc").rename(self.root / "src/b_test.cc")
+        commands = self.root / "build/tidy/compile_commands.json"
+        commands.write_text(commands.read_text().replace("b.cc", "b_test.cc"))
+        self.expect(0, "3 passed", "--all")
+
     def test_a_compiler_error_fails_its_whole_batch(self):
         self.write("src/a.cc", "int a( {\n")
         self.expect(1, "0 passed, 2 failed", "--all")
