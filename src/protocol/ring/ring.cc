@@ -69,6 +69,7 @@ std::map<model::NodeId, std::uint64_t> Ring::fair_shares() const {
   }
   std::map<model::NodeId, std::uint64_t> fair_shares;
   for (const auto& [node, weight] : weights_) {
+    OSTRAKA_ASSERT(total > 0, "a node of the ring has a weight");
     fair_shares[node] = kWhole / total * weight;
   }
   return fair_shares;

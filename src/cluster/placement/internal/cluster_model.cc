@@ -96,8 +96,9 @@ std::size_t placed_voters_of(const model::KeyspaceRecord& keyspace,
                              std::span<const NodeInfo> nodes) {
   std::size_t voters = model::voter_count_of(keyspace);
   for (const auto& [zone, wanted] : keyspace.log_replicas) {
-    const auto keeps_logs = [&](const NodeInfo& node) {
-      return node.keeps_logs() && model::zone_in(node.labels) == zone;
+    // The static analyzer takes a captured structured binding for an uninitialized value.
+    const auto keeps_logs = [&name = zone](const NodeInfo& node) {
+      return node.keeps_logs() && model::zone_in(node.labels) == name;
     };
     if (is_log_zone(keyspace, zone)) {
       const auto usable = static_cast<std::size_t>(std::ranges::count_if(nodes, keeps_logs));

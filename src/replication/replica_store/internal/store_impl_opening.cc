@@ -29,7 +29,9 @@ base::Result<bool> is_recreated_after_deletion(model::ShardId shard, const kv::S
 
 const protocol::Engine& Store::Impl::engine_of(model::ShardId shard) const {
   const std::uint8_t chosen = model::chosen_engine_of(shard);
-  return chosen == 0 ? engine_ : *protocol::find_engine(chosen);
+  const protocol::Engine* const engine = chosen == 0 ? &engine_ : protocol::find_engine(chosen);
+  OSTRAKA_ASSERT(engine != nullptr, "every range of shard IDs has an engine");
+  return *engine;
 }
 
 void Store::Impl::set_timeouts(const model::Timeouts& timeouts) {
