@@ -1,5 +1,5 @@
 # The style tests. They run on the source tree and need no build.
-find_package(Python3 3.9 REQUIRED COMPONENTS Interpreter)
+find_package(Python3 3.11 REQUIRED COMPONENTS Interpreter)
 
 function(ostraka_style_test name)
   add_test(NAME style.${name} COMMAND ${ARGN} WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
