@@ -1,8 +1,5 @@
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 3.25...4.4)
 project(ostraka VERSION 0.3.0 LANGUAGES CXX)
-if(NOT CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
-  message(FATAL_ERROR "Ostraka needs Clang (docs/design/0056-tasks.md); use a preset")
-endif()
 
 option(OSTRAKA_WERROR "Turn compiler warnings into errors (packagers may switch it off)" ON)
 option(OSTRAKA_UNITE "Compile the sources of a module in batches: half the work for all of them" OFF)
@@ -10,6 +7,16 @@ option(OSTRAKA_FUZZ "Build the libFuzzer targets instead of the tests" OFF)
 set(OSTRAKA_SANITIZE "" CACHE STRING "Sanitizers, for example address,undefined or thread")
 set(OSTRAKA_COMMIT "" CACHE STRING "The commit that `ostraka version` shows; empty: ask git")
 option(BUILD_TESTING "Build the tests" ON)
+
+# Older GCCs miscompile coroutines. Under GCC's sanitizers, a long loop of tasks overflows the stack
+# (docs/design/0056-tasks.md).
+if(NOT CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
+  if(NOT CMAKE_CXX_COMPILER_ID STREQUAL "GNU" OR CMAKE_CXX_COMPILER_VERSION VERSION_LESS 16)
+    message(FATAL_ERROR "Ostraka needs Clang 19 or GCC 16, or newer; use a preset")
+  elseif(OSTRAKA_SANITIZE OR OSTRAKA_FUZZ)
+    message(FATAL_ERROR "The sanitizer and fuzz builds need Clang; use a preset")
+  endif()
+endif()
 
 # Defaults for every target of this project; no flag variable is touched here.
 set(CMAKE_CXX_STANDARD 23)

@@ -3,20 +3,18 @@
 add_library(ostraka_warnings INTERFACE)
 add_library(ostraka::warnings ALIAS ostraka_warnings)
 target_compile_options(
-  ostraka_warnings
-  INTERFACE -Wall
-            -Wextra
-            -Wpedantic
-            -Wshadow
-            -Wconversion
-            -Wsign-conversion
-            -Wold-style-cast
-            -Wnon-virtual-dtor
-            -Woverloaded-virtual
-            -Wimplicit-fallthrough
-            -Wswitch-enum
-            $<$<CXX_COMPILER_ID:Clang>:-Wthread-safety>
-            $<$<BOOL:${OSTRAKA_WERROR}>:-Werror>)
+  ostraka_warnings INTERFACE -Wall -Wextra -Wpedantic -Wconversion -Wnon-virtual-dtor
+                             -Woverloaded-virtual -Wimplicit-fallthrough -Wswitch-enum
+                             $<$<BOOL:${OSTRAKA_WERROR}>:-Werror>)
+if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
+  # GCC's versions of these also report `condition ? 1 : 0` and the casts in OpenSSL's macros.
+  target_compile_options(ostraka_warnings INTERFACE -Wshadow -Wsign-conversion -Wold-style-cast
+                                                    -Wthread-safety)
+else()
+  # GCC takes the sources of a batch for headers, and loses track of values in std::optional and in
+  # coroutine frames.
+  target_compile_options(ostraka_warnings INTERFACE -Wno-subobject-linkage -Wno-maybe-uninitialized)
+endif()
 
 add_library(ostraka_sanitizers INTERFACE)
 add_library(ostraka::sanitizers ALIAS ostraka_sanitizers)
@@ -62,12 +60,14 @@ add_library(ostraka::build ALIAS ostraka_build)
 target_compile_options(
   ostraka_build INTERFACE -ffile-prefix-map=${CMAKE_SOURCE_DIR}=.
                           "$<$<CXX_COMPILER_ID:Clang>:SHELL:-Xclang -fno-pch-timestamp>")
+# GCC passes from one coroutine to the next by a tail call only with this option, which -O2 implies.
+target_compile_options(ostraka_build INTERFACE $<$<CXX_COMPILER_ID:GNU>:-foptimize-sibling-calls>)
 find_program(OSTRAKA_LLD NAMES ld.lld-19 ld.lld)
 find_program(OSTRAKA_MOLD mold)
 if(OSTRAKA_LLD)
-  target_link_options(ostraka_build INTERFACE --ld-path=${OSTRAKA_LLD})
+  target_link_options(ostraka_build INTERFACE $<$<CXX_COMPILER_ID:Clang>:--ld-path=${OSTRAKA_LLD}>)
 elseif(OSTRAKA_MOLD)
-  target_link_options(ostraka_build INTERFACE --ld-path=${OSTRAKA_MOLD})
+  target_link_options(ostraka_build INTERFACE $<$<CXX_COMPILER_ID:Clang>:--ld-path=${OSTRAKA_MOLD}>)
 endif()
 find_package(Threads REQUIRED)
 target_link_libraries(ostraka_build INTERFACE Threads::Threads)

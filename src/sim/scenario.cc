@@ -333,9 +333,10 @@ class Parser {
     if (!from || !until || !every || *every == 0) {
       return false;
     }
-    (words[0] == "random" ? scenario_.random.emplace_back() : scenario_.admin_commands) = {
-        Duration::milliseconds(*from), Duration::milliseconds(*until),
-        Duration::milliseconds(*every), split(words[5], ',')};
+    RandomFaults& faults =
+        words[0] == "random" ? scenario_.random.emplace_back() : scenario_.admin_commands;
+    faults = {Duration::milliseconds(*from), Duration::milliseconds(*until),
+              Duration::milliseconds(*every), split(words[5], ',')};
     return true;
   }
 

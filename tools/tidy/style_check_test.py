@@ -77,6 +77,11 @@ class StyleCheckTest(unittest.TestCase):
                          ["pointer-key"])
         self.assertEqual(self.found_in("src/wal/a.cc", "std::map<int, Node*> m;\n"), [])
 
+    def test_no_co_await_in_the_condition_of_do_while(self):
+        self.assertEqual(self.found_in("src/wal/a.cc", "do {\n} while (a() &&\n co_await b());\n"),
+                         ["awaited-do-while"])
+        self.assertEqual(self.found_in("src/wal/a.cc", "{\n}\nwhile (co_await b()) {\n}\n"), [])
+
     def test_hash_iteration(self):
         table = "std::unordered_map<int, std::vector<int>> seen_;\n"
         loop = "void f() { for (const auto& [k, v] : seen_) { g(k); } }\n"

@@ -42,9 +42,10 @@ DETERMINISTIC_OUTSIDE_LAYERS = {
     "cluster", "cluster/admin", "node", "sim", "platform/sim_ports", "lab/core", "lab/protocols"}
 
 ROOT_ENTRIES = {".ci", ".clang-format", ".clang-tidy", ".dockerignore", ".editorconfig",
-                ".gitignore", "CHANGELOG.md", "CMakeLists.txt", "CMakePresets.json",
-                "CONTRIBUTING.md", "Containerfile", "LICENSE", "README.md", "SECURITY.md", "bench",
-                "cmake", "docs", "packaging", "scripts", "src", "tests", "tools", "web"}
+                ".gitignore", ".python-version", "CHANGELOG.md", "CMakeLists.txt",
+                "CMakePresets.json", "CONTRIBUTING.md", "Containerfile", "LICENSE", "README.md",
+                "SECURITY.md", "bench", "cmake", "docs", "packaging", "scripts", "src", "tests",
+                "tools", "web"}
 
 
 def is_deterministic(source):
@@ -197,6 +198,9 @@ def check_everywhere(source):
                                         "only tests, sim and lab may plant one"))
     for found in TEST_ACCESS.finditer(source.code):
         out.append(source.violation(found.start(), "test-access", "tests use the public interface"))
+    for found in re.finditer(r"\}[ ]*while\s*\([^;{]*\bco_await\b", source.code):
+        out.append(source.violation(found.start(), "awaited-do-while",
+                                    "with GCC 16, `continue` skips this condition"))
     return out
 
 

@@ -14,7 +14,8 @@ inline std::size_t g_allocations = 0;
 
 }  // namespace ostraka::base::testing
 
-void* operator new(std::size_t size) {
+// If GCC inlines these, it reports that malloc() and operator delete do not match.
+[[gnu::noinline]] void* operator new(std::size_t size) {
   ++ostraka::base::testing::g_allocations;
   if (void* block = std::malloc(size == 0 ? 1 : size); block != nullptr) {
     return block;
@@ -25,5 +26,5 @@ void* operator new(std::size_t size) {
 void* operator new(std::size_t size, const std::nothrow_t& /*tag*/) noexcept {
   return operator new(size);
 }
-void operator delete(void* block) noexcept { std::free(block); }
-void operator delete(void* block, std::size_t) noexcept { std::free(block); }
+[[gnu::noinline]] void operator delete(void* block) noexcept { std::free(block); }
+[[gnu::noinline]] void operator delete(void* block, std::size_t) noexcept { std::free(block); }

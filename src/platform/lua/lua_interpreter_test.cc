@@ -40,7 +40,7 @@ class Scripts : public ::testing::Test {
   std::string run(const std::string& text, const std::vector<base::ByteView>& keys = {},
                   const std::vector<base::ByteView>& arguments = {},
                   port::ReplyForm form = port::ReplyForm::resp2) {
-    digest = base::sha1_hex(text);
+    const std::string digest = base::sha1_hex(text);
     const port::ScriptProgram program{
         .text = text, .digest = digest, .keys = keys, .arguments = arguments, .form = form};
     const auto script = interpreter->begin(program, host);
@@ -48,17 +48,19 @@ class Scripts : public ::testing::Test {
     while (!script->advance()) {
       ++turns;
     }
-    return script->take_answer();
+    std::string reply = script->take_answer();
+    if (const std::size_t at = reply.find(digest); at != std::string::npos) {
+      reply.replace(at, digest.size(), "DIGEST");
+    }
+    return reply;
   }
   // The reply for a raised error, with the suffix that Redis appends.
-  std::string raised(const std::string& error, int line = 1) const {
-    return "-" + error + " script: " + digest + ", on @user_script:" + std::to_string(line) +
-           ".\r\n";
+  static std::string raised(const std::string& error, int line = 1) {
+    return "-" + error + " script: DIGEST, on @user_script:" + std::to_string(line) + ".\r\n";
   }
 
   Echo host;
   std::unique_ptr<port::Interpreter> interpreter = make_lua_interpreter();
-  std::string digest;
   int turns = 0;
 };
 
@@ -236,7 +238,7 @@ TEST_F(Scripts, AreBoundedInMemory) {
   options.answer_bytes_max = 1000;
   remake(options);
   EXPECT_EQ(run("local t = {} while true do t[#t + 1] = ('x'):rep(1000) .. #t end"),
-            "-ERR the script needs more than 4 MiB of memory script: " + digest + "\r\n");
+            "-ERR the script needs more than 4 MiB of memory script: DIGEST\r\n");
   EXPECT_EQ(run("return ('x'):rep(1001)"), "-ERR the answer of the script is too large\r\n");
   EXPECT_EQ(run("local t = {1} for i = 1, 100 do t = {t, t} end return t"),
             "-ERR the answer of the script is too large\r\n");
@@ -324,7 +326,7 @@ TEST_F(Scripts, PackStructures) {
 class Libraries : public Scripts {
  protected:
   std::string call(const std::string& text, const std::string& function) {
-    digest = base::sha1_hex(text);
+    const std::string digest = base::sha1_hex(text);
     const std::vector<base::ByteView> words = {"x", "y"};
     const port::ScriptProgram program{.text = text,
                                       .digest = digest,

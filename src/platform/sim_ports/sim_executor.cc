@@ -12,7 +12,7 @@ base::Instant SimClock::local(base::Instant true_time) const {
   if (rate_per_mille_ == 1000) {
     return local_base_ + base::Duration::nanoseconds(elapsed);
   }
-  const auto scaled = static_cast<__int128>(elapsed) * rate_per_mille_ / 1000;
+  const auto scaled = static_cast<__int128_t>(elapsed) * rate_per_mille_ / 1000;
   return local_base_ + base::Duration::nanoseconds(static_cast<std::int64_t>(scaled));
 }
 
@@ -23,7 +23,7 @@ base::Instant SimClock::to_true(base::Instant local_time) const {
   }
   // Rounded up, so that the clock shows at least `local_time` then.
   const auto scaled =
-      (static_cast<__int128>(elapsed) * 1000 + rate_per_mille_ - 1) / rate_per_mille_;
+      (static_cast<__int128_t>(elapsed) * 1000 + rate_per_mille_ - 1) / rate_per_mille_;
   return true_base_ + base::Duration::nanoseconds(static_cast<std::int64_t>(scaled));
 }
 

@@ -109,7 +109,9 @@ class Driver {
     }
     if (dice < 30) {
       for (std::uint64_t i = prng_.below(6); i > 0; --i) {
-        cluster_.propose(leader_or_any(), static_cast<std::uint32_t>(prng_.below(40)));
+        // Separate statements, because compilers evaluate arguments in different orders.
+        const auto node = leader_or_any();
+        cluster_.propose(node, static_cast<std::uint32_t>(prng_.below(40)));
       }
     } else if (dice < 48) {
       cluster_.read(prng_.chance(1, 2) ? leader_or_any() : any());
@@ -118,7 +120,8 @@ class Driver {
     } else if (dice < 66) {
       network();
     } else if (dice < 72) {
-      cluster_.transfer(leader_or_any(), any());
+      const auto from = leader_or_any();
+      cluster_.transfer(from, any());
     } else if (dice < 80) {
       change();
     } else if (dice < 86) {
@@ -172,7 +175,8 @@ class Driver {
       return;
     }
     if (prng_.chance(1, 3)) {  // one link, one way
-      cluster_.cut(any(), any());
+      const auto from = any();
+      cluster_.cut(from, any());
       return;
     }
     for (std::uint32_t a = 1; a <= cluster_.size(); ++a) {

@@ -144,7 +144,8 @@ port::Task<> await_replication(RequestContext* context, const KeyspaceRequest* r
   }
   deadline = std::min(deadline, context->now() + kReplicationWaitLimit);
   plan->view["replication_in_force"] = false;
-  do {
+  for (bool polls = true; polls;
+       polls = co_await context->pause(kReplicationPollInterval) && context->now() < deadline) {
     const auto read = co_await port::until(deadline, context->parts().directory.read());
     if (!read.has_value() || !read->has_value()) {
       continue;
@@ -161,7 +162,7 @@ port::Task<> await_replication(RequestContext* context, const KeyspaceRequest* r
       plan->view["replication_in_force"] = true;
       co_return;
     }
-  } while (co_await context->pause(kReplicationPollInterval) && context->now() < deadline);
+  }
 }
 
 }  // namespace ostraka::admin

@@ -337,8 +337,9 @@ JobTask<> run_delrange(JobContext* job, Arguments args) {
   OSTRAKA_CO_ASSIGN(const RangePage page, co_await read_permitted_range(job, query));
   std::int64_t deleted = 0;
   if (!page.entries.empty()) {
-    const auto remove = is_etcd ? delete_etcd_keys : delete_shard_keys;
-    OSTRAKA_CO_ASSIGN(deleted, co_await remove(job, &page));
+    // Not a call through a function pointer: GCC 16.2 crashes when that is awaited here.
+    auto removal = is_etcd ? delete_etcd_keys(job, &page) : delete_shard_keys(job, &page);
+    OSTRAKA_CO_ASSIGN(deleted, co_await std::move(removal));
   }
   begin_range_reply(page, job->reply);
   job->reply.integer(deleted);

@@ -189,10 +189,11 @@ TEST_F(Transactions, ComputedCommandsThatDependOnUnknownResultsAbortInAClusterWi
 TEST_F(Transactions, ComputedCommandsTryAgainWhenTheirKeysChange) {
   client->command("SET a 1");
   int disturbances = 2;
+  bool is_disturbing = false;
   world.router.before_call = [&](const router::Call& call) -> std::optional<base::Error> {
-    if (!call.read_only && disturbances > 0) {
+    if (!call.read_only && !is_disturbing && disturbances > 0) {
       --disturbances;
-      auto hook = std::exchange(world.router.before_call, {});
+      is_disturbing = true;
       // Writes directly to the state, as if from another node.
       const auto session = world.router.open_session();
       struct Done final : router::Call {
@@ -205,7 +206,7 @@ TEST_F(Transactions, ComputedCommandsTryAgainWhenTheirKeysChange) {
                    .key = "a"});
       write.command = base::Buffer::take(builder.take());
       session->submit(write);
-      world.router.before_call = std::move(hook);
+      is_disturbing = false;
     }
     return std::nullopt;
   };

@@ -133,7 +133,7 @@ void Poller::dispatch(SocketBatch* batch) {
 void Poller::wake() {
   const std::uint64_t one = 1;
   // EAGAIN (counter full) still leaves the descriptor readable.
-  static_cast<void>(::write(wake_.get(), &one, sizeof(one)));
+  [[maybe_unused]] const ssize_t written = ::write(wake_.get(), &one, sizeof(one));
 }
 
 }  // namespace ostraka::net::internal

@@ -51,7 +51,7 @@ class LongLists : public ::testing::Test {
   std::vector<std::string> apply(const std::vector<std::string>& commands) {
     std::vector<std::string> expected = plain.apply({}, commands);
     const auto entries = std::span(plain.log()).subspan(segmented.applied().value());
-    in_steps([&] { segmented.prefetch(entries); });
+    in_steps([&] { EXPECT_TRUE(segmented.prefetch(entries).has_value()); });
     Notification told;
     EXPECT_TRUE(segmented.apply(entries, told).has_value());
     EXPECT_EQ(told.results, expected);
