@@ -125,7 +125,7 @@ def sources_for(wanted: set[str], sources: set[str], closure: dict[str, set[str]
     for header in sorted(wanted - covered):
         includers = sorted(name for name in sources if header in closure[name])
         if header not in covered and includers:
-            nearest = max(includers, key=lambda name: len(os.path.commonprefix([name, header])))
+            nearest = max(includers, key=lambda name: len(os.path.commonpath([name, header])))
             chosen.add(nearest)
             covered |= closure[nearest]
     return chosen
