@@ -114,7 +114,9 @@ base::Result<MasterKeys> read_key_file(const std::string& path) {
   // A key that was just copied here must survive a power cut, because data is about to depend on
   // it. Pipes and read-only mounts cannot be synced, and need not be.
   std::ignore = ::fsync(file.get());
-  std::ignore = ::fsync(OpenFile(open_parent(path)).get());
+  if (const OpenFile parent(open_parent(path)); parent.get() >= 0) {
+    std::ignore = ::fsync(parent.get());
+  }
   return parse_master_keys(std::string_view(text).substr(0, size));
 }
 

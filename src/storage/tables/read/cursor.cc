@@ -9,8 +9,10 @@ base::Status MergingCursor::move_all(bool is_forward, Move move) {
   base::Status status;
   std::optional<Row> nearest;
   for (const std::unique_ptr<Cursor>& source : sources_) {
-    if (base::Status moved = move(*source); !moved.has_value()) {
-      status = status.has_value() ? std::move(moved) : std::move(status);
+    if (const base::Status moved = move(*source); !moved.has_value()) {
+      if (status.has_value()) {
+        status = moved;
+      }
     } else if (const std::optional<Row>& row = source->row();
                row.has_value() &&
                (!nearest.has_value() ||
