@@ -59,14 +59,16 @@ def check_refusals(folder):
     expect_refusal(flags(folder / "no" / "such" / "parent", ports), 1, "data directory")
     code, _, errors = run("server", "--no-such-flag")
     assert code == 2 and "--no-such-flag" in errors, errors
-    # Root may write everywhere: the program is run as somebody else then.
-    how = {"user": NOBODY, "group": NOBODY, "extra_groups": []} if os.geteuid() == 0 else {}
     folder.chmod(0o755)
+    how = {}
+    if os.geteuid() == 0:
+        # Root may write everywhere, so another user runs the program. It is a copy, because that
+        # user cannot enter a checkout under /root.
+        copy = pathlib.Path(shutil.copyfile(binary(), folder / "ostraka"))
+        copy.chmod(0o755)
+        how = {"executable": copy, "user": NOBODY, "group": NOBODY, "extra_groups": []}
     locked = folder / "locked"
     locked.mkdir(mode=0o555)
-    if run("version", **how)[0] != 0:
-        print("  (unwritable folders are not tried: the program cannot be run by another user)")
-        return
     expect_refusal(flags(locked, ports), 1, "ermission denied", "the owner", "--data-dir", **how)
     expect_refusal(flags(locked / "new", ports), 1, "ermission denied", "the owner", "--data-dir",
                    **how)
