@@ -4,6 +4,7 @@
 // waited for until its removal is recorded. A joining backup is waited for before it is requested,
 // and is requested only once it has caught up. While a request is pending, commits wait for the
 // backups of both configurations.
+#include "base/assert.h"
 #include "base/planted_bug.h"
 #include "protocol/core/membership.h"
 #include "protocol/primary_backup/primary_backup.h"
@@ -231,9 +232,11 @@ bool PrimaryBackup::is_ready_for(const model::Configuration& members,
 }
 
 void PrimaryBackup::reconsider() {
-  const bool is_short = known_->backups.size() < known_->backups_wanted() ||
+  OSTRAKA_ASSERT(known_ != nullptr, "a primary knows its configuration");
+  const model::PrimaryConfig& known = *known_;
+  const bool is_short = known.backups.size() < known.backups_wanted() ||
                         std::ranges::any_of(
-                            known_->backups,
+                            known.backups,
                             [this](model::NodeId backup) {
                               const Peer* peer = find(backup);
                               return peer == nullptr || is_absent(*peer);
@@ -244,28 +247,27 @@ void PrimaryBackup::reconsider() {
   }
   // Weaker rules go first, because a membership change may be impossible under the old rules.
   // Stronger rules go last, because they may need the new members.
-  const bool weakens = wanted_rules() != known_->rules && !wants_stronger_rules();
+  const bool weakens = wanted_rules() != known.rules && !wants_stronger_rules();
   // A removed replica detects lost writes from the epoch ends, so they must be final first.
   const bool changes = leading_.change && !weakens && (!acks_before_commit() || is_settled());
   const bool strengthens = wants_stronger_rules() && !changes;
-  // NOLINTNEXTLINE(clang-analyzer-core.NullDereference): a primary knows its configuration
   const model::Configuration& members =
-      leading_.change && changes ? *leading_.change->target : known_->members;
+      leading_.change && changes ? *leading_.change->target : known.members;
   const std::size_t wanted =
-      std::max(weakens ? 0 : model::backups_wanted(known_->rules, members.voters.size()),
+      std::max(weakens ? 0 : model::backups_wanted(known.rules, members.voters.size()),
                model::backups_wanted(wanted_rules(), members.voters.size()));
   choose_joiners(members, wanted);
   hold_commits(strengthens);
   std::vector<model::NodeId> backups = next_backups(members, wanted);
   const bool adopts = weakens || (strengthens && is_ready_for_stronger_rules(backups));
-  const model::Replication& rules = adopts ? wanted_rules() : known_->rules;
+  const model::Replication& rules = adopts ? wanted_rules() : known.rules;
   const bool owes_ends =
-      model::has_mode(rules, model::BackupMode::performance) && known_->ends_of != hard_.term;
+      model::has_mode(rules, model::BackupMode::performance) && known.ends_of != hard_.term;
   if (changes ? !is_ready_for(members, backups)
-              : backups == known_->backups && !owes_ends && !adopts) {
+              : backups == known.backups && !owes_ends && !adopts) {
     return;
   }
-  model::PrimaryConfig next = *known_;
+  model::PrimaryConfig next = known;
   next.backups = std::move(backups);
   next.members = members;
   next.rules = rules;

@@ -4,6 +4,7 @@
 // failover lost it. Weaker rules are followed only once they are recorded. Stronger rules are
 // requested only when their backups have every committed entry, and commits wait for these backups
 // from then on. Until the backups are there, the shard serves by its old rules.
+#include "base/assert.h"
 #include "base/planted_bug.h"
 #include "model/wanted_rules.h"
 #include "protocol/primary_backup/primary_backup.h"
@@ -22,7 +23,9 @@ void PrimaryBackup::take_wanted_rules(const model::Replication& wanted) {
 }
 
 const model::Replication& PrimaryBackup::wanted_rules() const {
-  return leading_.wanted_rules.has_value() ? *leading_.wanted_rules : known_->rules;
+  OSTRAKA_ASSERT(known_ != nullptr, "a primary knows its configuration");
+  const model::PrimaryConfig& known = *known_;
+  return leading_.wanted_rules.has_value() ? *leading_.wanted_rules : known.rules;
 }
 
 bool PrimaryBackup::wants_stronger_rules() const {
