@@ -559,6 +559,6 @@ ExitCode run(const RunOptions& options) {
   node.reset();
   log.write(node::LogLevel::info, "stopped");
   return ExitCode::stopped;
-}
+}  // NOLINT(clang-analyzer-cplusplus.NewDeleteLeaks): the node owns the engine factory
 
 }  // namespace ostraka::server
