@@ -72,6 +72,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   world.call<etcd::Empty>(CommandKind::tick, etcd::Empty());
   const std::string header_row = world.rows.all().begin()->second;
   while (in.remaining() > 0) {
+    // NOLINTNEXTLINE(clang-analyzer-optin.core.EnumCastOutOfRange): unknown kinds on purpose
     const CommandKind kind{in.u8()};
     const std::uint8_t elapsed = in.u8();
     world.now_ms += std::int64_t{10} * elapsed;
