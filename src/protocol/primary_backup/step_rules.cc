@@ -24,6 +24,7 @@ void PrimaryBackup::take_wanted_rules(const model::Replication& wanted) {
 
 const model::Replication& PrimaryBackup::wanted_rules() const {
   OSTRAKA_ASSERT(known_ != nullptr, "a primary knows its configuration");
+  // Without this reference, the static analyzer reports a null `known_` despite the assertion.
   const model::PrimaryConfig& known = *known_;
   return leading_.wanted_rules.has_value() ? *leading_.wanted_rules : known.rules;
 }
