@@ -20,6 +20,9 @@ from harness import die_with_parent, free_ports, skip, wait_until
 
 SECONDS = 300  # only bounds a hang
 TOKEN = "test-token"
+# kube-apiserver deletes a Pod with two writes. If a killed node interrupts the second one, the Pod
+# stays in the state Terminating until podgc removes it.
+CONTROLLERS = "deployment,replicaset,garbagecollector,podgc"
 DEPLOYMENTS = "/apis/apps/v1/namespaces/default/deployments"
 PODS = "/api/v1/namespaces/default/pods"
 DEPLOYMENT = {"metadata": {"name": "web"}, "spec": {
@@ -56,7 +59,7 @@ class ControlPlane:
                 [shutil.which(name), *flags], cwd=self.folder, env={}, stdin=subprocess.DEVNULL,
                 stdout=log, stderr=log, preexec_fn=die_with_parent)
 
-    def start(self, controllers="deployment,replicaset,garbagecollector", *server_flags):
+    def start(self, controllers=CONTROLLERS, *server_flags):
         own, url = self.authority.issue("apiserver"), f"https://127.0.0.1:{self.port}"
         (self.folder / "tokens.csv").write_text(f"{TOKEN},admin,1,system:masters\n")
         (self.folder / "kubeconfig").write_text(json.dumps({
