@@ -90,7 +90,7 @@ stage_swarm() {
 }
 
 stage_faults() {
-  stage "$nemesis_runs nemesis runs" $((nemesis_runs * 4)) $((nemesis_runs * 12 + 30))
+  stage "$nemesis_runs nemesis runs" $((nemesis_runs * 10)) $((nemesis_runs * 18 + 30))
   needs_release || return
   local seed=$first_seed
   while [[ -s $record/nemesis-$seed ]] || ((seed < first_seed + nemesis_runs)); do
