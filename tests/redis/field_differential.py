@@ -28,6 +28,8 @@ KEYS = ("a", "b", "c")
 TELLING = {"HTTL": 1, "HPTTL": 1000, "HEXPIRETIME": 1, "HPEXPIRETIME": 1000}  # units in a second
 SETTING = {"EX": "HEXPIRE", "PX": "HPEXPIRE", "EXAT": "HEXPIREAT", "PXAT": "HPEXPIREAT"}
 WRONG = ("x", "-1", "", "1.5", "9223372036854775807", "70368744177664")
+COUNT_ERRORS = {b"-ERR wrong number of arguments for 'hsetex' command\r\n",
+                b"-ERR invalid number of fields\r\n"}
 
 
 def start_newer_redis(*flags):
@@ -113,6 +115,17 @@ def are_alike(name, ours, redis):
     return sorted(one) == sorted(other) if name == "HKEYS" else one == other
 
 
+def name_different_mistakes(words, replies):
+    """The deviation "mistakes". If the count of HSETEX is invalid and fields are missing too, the
+    servers may report either error. Redis 8.0 and 8.8 also check in different orders."""
+    if words[0] != "HSETEX" or {reply.raw for reply in replies} != COUNT_ERRORS:
+        return False
+    count, *pairs = map(str, words[words.index("FIELDS") + 1:])
+    if count.isdigit() and int(count) > 0:
+        return int(count) >= 2 ** 31
+    return len(pairs) < 2
+
+
 class Both:
     def __init__(self, endpoints, version):
         self.covered = Covered(version)
@@ -121,7 +134,8 @@ class Both:
 
     def compare(self, words):
         replies = [server.ask(*words) for server in self.servers]
-        assert are_alike(words[0], *replies), (words, replies)
+        assert are_alike(words[0], *replies) or name_different_mistakes(words, replies), (
+            words, replies)
         self.covered.note([words[0].encode()], replies[1])
         self.compare_events(words)
 
