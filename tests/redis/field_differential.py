@@ -115,9 +115,9 @@ def are_alike(name, ours, redis):
     return sorted(one) == sorted(other) if name == "HKEYS" else one == other
 
 
-def name_different_mistakes(words, replies):
-    """The deviation "mistakes". If the count of HSETEX is invalid and fields are missing too, the
-    servers may report either error. Redis 8.0 and 8.8 also check in different orders."""
+def are_both_errors_valid(words, replies):
+    """If HSETEX has both an invalid count and too few fields, a server may report either error.
+    Redis 8.0 and 8.8 differ here too. See "mistakes" in docs/redis/differences.md."""
     if words[0] != "HSETEX" or {reply.raw for reply in replies} != COUNT_ERRORS:
         return False
     count, *pairs = map(str, words[words.index("FIELDS") + 1:])
@@ -134,8 +134,8 @@ class Both:
 
     def compare(self, words):
         replies = [server.ask(*words) for server in self.servers]
-        assert are_alike(words[0], *replies) or name_different_mistakes(words, replies), (
-            words, replies)
+        agree = are_alike(words[0], *replies) or are_both_errors_valid(words, replies)
+        assert agree, (words, replies)
         self.covered.note([words[0].encode()], replies[1])
         self.compare_events(words)
 
