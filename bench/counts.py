@@ -16,6 +16,7 @@ import glob
 import mmap
 import re
 import signal
+import statistics
 import subprocess
 import sys
 from collections.abc import Iterator
@@ -33,6 +34,9 @@ METRICS = {"entries": "ostraka_entries_proposed_total", "messages": "ostraka_pee
 COLUMNS = ("rate", "cpu_us", "entries", "messages", "packets", "syncs", "log_bytes", "conflicts",
            "read_bytes", "index_reads", "fetches", "shards")
 KEYS = 1_000_000
+# A stalled machine completes so few operations in one load that a single conflict changes a count.
+OPERATIONS_MIN = 2000
+LOADS_MAX = 30
 DEFAULT_SHARDS = 6
 PIPELINED = ("--clients", 18, "--pipeline", 16)
 LONG_KEY = "k" * 84 + "__key__"
@@ -67,20 +71,22 @@ def totals(system: Any) -> dict[str, float]:
 
 
 def count(system: Any, database: int, seconds: float, *flags: object, keys: int = KEYS) -> Report:
-    """Runs a load once to warm up, and once more to count."""
+    """Runs a load once to warm up, and then until there are enough operations to count."""
     def run(duration: float, seed: int) -> Report:
         return shards.end(shards.begin(system.ports, database, "--duration", duration, "--warmup",
                                        0, "--seed", seed, *flags, keys=keys))
     run(min(seconds, 2), 1)
     before = totals(system)
-    load = run(seconds, 2)
+    loads: list[Report] = []
+    while (operations := sum(load["operations"] for load in loads)) < OPERATIONS_MIN:
+        if len(loads) == LOADS_MAX:
+            sys.exit(f"VOID: only {operations} operations completed in {LOADS_MAX} loads")
+        loads.append(run(seconds, 2 + len(loads)))
     after = totals(system)
-    if load["operations"] == 0:
-        sys.exit("VOID: no operation completed")
-    row = {name: (after[name] - before[name]) / load["operations"] for name in after}
+    row = {name: (after[name] - before[name]) / operations for name in after}
     if database == DATABASE:
         row["shards"] = system.keyspace()["shards"]
-    return {"rate": load["throughput"], **row}
+    return {"rate": statistics.mean(load["throughput"] for load in loads), **row}
 
 
 def measure_shards(args: argparse.Namespace) -> Iterator[Report]:

@@ -17,9 +17,11 @@ def main():
         subprocess.run([sys.executable, PROGRAM, "shards", "pipelines", "splits", "large",
                         "--quick", "--client", os.environ["OSTRAKA_BINARY"], "--json", result.name],
                        check=True, preexec_fn=die_with_parent)
-        single, uniform, zipfian, even, large = json.load(result)["rows"]
+        single, _, zipfian, even, large = json.load(result)["rows"]
     assert single["entries"] < 0.4, f"the commands of several nodes do not share entries: {single}"
-    assert zipfian["entries"] < 5 * uniform["entries"], f"pipelines abort each other: {zipfian}"
+    # Without batches, every pipeline of 16 commands conflicts: over 0.06 per command. The number of
+    # entries would not show that, because a busy machine makes the batches small.
+    assert zipfian["conflicts"] < 0.035, f"pipelines abort each other: {zipfian}"
     assert even["shards"] == 6, f"an even load has split shards: {even}"
     assert large["read_bytes"] < 30_000, f"a GET reads whole indexes: {large}"
     print("ok")
