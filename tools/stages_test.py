@@ -1,4 +1,4 @@
-"""Checks which commands scripts/test runs, with stubs for the build and test tools."""
+"""Checks which commands the scripts run, with stubs for the build and test tools."""
 
 import contextlib
 import os
@@ -46,13 +46,13 @@ def checkout():
         yield folder
 
 
-def run_in(folder, *options, failing=""):
+def run_in(folder, *options, failing="", script="test"):
     """Returns the finished process and the recorded calls of the stubs."""
     calls = folder / "calls"
     calls.write_text("")
     environment = os.environ | {"PATH": f"{folder}/bin:{os.environ['PATH']}",
                                 "CALLS": str(calls), "FAILING": failing}
-    done = subprocess.run([folder / "scripts/test", *options], env=environment,
+    done = subprocess.run([f"./{script}", *options], cwd=folder / "scripts", env=environment,
                           capture_output=True, text=True, check=False)
     return done, calls.read_text().splitlines()
 
@@ -182,6 +182,17 @@ class Campaign(unittest.TestCase):
         with checkout() as folder:
             self.assertEqual(swarm(folder, 10, failing="cmake")[0].returncode, 1)
             self.assertEqual(swarm(folder, 10)[0].returncode, 0)
+
+
+class Help(unittest.TestCase):
+    def test_no_script_installs_or_builds_anything_for_help(self):
+        for script in (ROOT / "scripts").iterdir():
+            with self.subTest(script.name), checkout() as folder:
+                shutil.copy(script, folder / "scripts")
+                done, calls = run_in(folder, "--help", script=script.name)
+                self.assertEqual(done.returncode, 0)
+                self.assertIn(f"scripts/{script.name}", done.stdout)
+                self.assertEqual([call for call in calls if not call.endswith(" --help")], [])
 
 
 if __name__ == "__main__":
