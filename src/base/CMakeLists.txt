@@ -4,6 +4,7 @@ ostraka_module(
   SOURCES
     assert.cc
     bytes.cc
+    fiber.cc
     glob.cc
     hash.cc
     histogram.cc
@@ -25,6 +26,7 @@ ostraka_module(
     budget.h
     bytes.h
     error_table.h
+    fiber.h
     glob.h
     hash.h
     histogram.h

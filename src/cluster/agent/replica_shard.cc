@@ -14,6 +14,10 @@ model::Term ReplicaShard::term() const {
   return is_understood ? store_.term(shard_) : model::Term();
 }
 
+bool ReplicaShard::is_executing_long_command() const {
+  return store_.is_executing_long_command(shard_);
+}
+
 // A removed learner receives no more messages and never campaigns, so it names a stale leader until
 // it is deleted.
 bool ReplicaShard::is_disconnected(model::NodeId leader) const {

@@ -26,6 +26,7 @@ class ReplicaShard final : public router::Shard {
   [[nodiscard]] bool leads() const override { return store_.leads(shard_); }
   [[nodiscard]] model::NodeId leader() const override;
   [[nodiscard]] model::Term term() const override;
+  [[nodiscard]] bool is_executing_long_command() const override;
   [[nodiscard]] base::Status submit_commands(model::SessionId session, model::Serial first_serial,
                                              model::Serial acknowledged,
                                              std::span<const base::ByteView> commands) override;

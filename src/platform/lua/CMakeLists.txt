@@ -3,7 +3,6 @@ ostraka_module(
   LAYER 2
   SOURCES
     internal/compiled_script_cache.cc
-    internal/fiber.cc
     internal/guards.cc
     internal/json.cc
     internal/library_functions.cc
@@ -21,7 +20,6 @@ ostraka_module(
     lua_interpreter.h
   INTERNAL_HEADERS
     internal/compiled_script_cache.h
-    internal/fiber.h
     internal/guards.h
     internal/machine.h
     internal/pattern.h

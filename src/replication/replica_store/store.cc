@@ -172,6 +172,12 @@ model::Term Store::term(model::ShardId shard) const {
   return replica == nullptr || impl_->is_suspended_for(shard) ? model::Term() : replica->term();
 }
 
+bool Store::is_executing_long_command(model::ShardId shard) const {
+  HostedReplica* const hosted = impl_->hosted(shard);
+  replica::Replica* const replica = hosted != nullptr ? &hosted->replica() : impl_->find(shard);
+  return replica != nullptr && replica->state_machine().is_executing_long_command();
+}
+
 void Store::cancel_read(model::ShardId shard, replica::Read& read) {
   if (impl_->reactors() != nullptr && impl_->reactors()->cancel_read(read)) {
     return;

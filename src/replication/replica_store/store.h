@@ -228,10 +228,11 @@ class Store final {
   [[nodiscard]] std::vector<model::ShardId> shards() const;
   // Null unless the shard is open on another reactor.
   [[nodiscard]] ReplicaProxy* proxy(model::ShardId shard) const;
-  // These four work for a replica on any reactor, or none, and stop no reactor.
+  // These five work for a replica on any reactor, or none, and stop no reactor.
   [[nodiscard]] bool leads(model::ShardId shard) const;
   [[nodiscard]] model::NodeId leader(model::ShardId shard) const;
   [[nodiscard]] model::Term term(model::ShardId shard) const;  // as Replica::term()
+  [[nodiscard]] bool is_executing_long_command(model::ShardId shard) const;
   void cancel_read(model::ShardId shard, replica::Read& read);
   // All possible members of any shard, sorted by id: those of every configuration that may be in
   // force, and nodes that introduced themselves. Empty while this node knows no members.

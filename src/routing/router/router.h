@@ -7,6 +7,7 @@
 // 2. A write is applied exactly once however often the node retries it, or it ends with an error
 //    that says whether the outcome is definite.
 // 3. Every call ends by its deadline, which an ordered session extends while earlier calls succeed.
+//    A long command of the local replica extends it too (forward/forward_context.h).
 //
 // Bytes and calls in flight are limited per session and per node, as is the queueing time of
 // writes. A call above a limit fails with `busy` at once. Threads: one reactor.

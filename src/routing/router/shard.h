@@ -31,6 +31,7 @@ class Shard {
   [[nodiscard]] virtual model::NodeId leader() const = 0;
   // The local replica's current Replica::term(). None if reads must be forwarded without it.
   [[nodiscard]] virtual model::Term term() const { return {}; }
+  [[nodiscard]] virtual bool is_executing_long_command() const { return false; }
   [[nodiscard]] virtual base::Status submit_commands(model::SessionId session,
                                                      model::Serial first_serial,
                                                      model::Serial acknowledged,

@@ -130,6 +130,9 @@ ostraka_module(
     state/write_buffer.cc
     apply/script_operations.cc
     apply/memory_limits.cc
+    apply/long_work.cc
+    apply/cluster_records.cc
+    stored_shards.cc
     keys/expiry.cc
     keys/key_operations.cc
     keys/key_transfers.cc
@@ -301,6 +304,8 @@ ostraka_module(
     state/write_buffer.h
     apply/command_meter.h
     apply/limits.h
+    apply/cluster_records.h
+    apply/long_work.h
     apply/memory_limits.h
     apply/row_limit.h
     apply/script_operations.h
@@ -381,6 +386,7 @@ ostraka_module(
     apply/script_test.cc
     apply/memory_limits_test.cc
     apply/prefetcher_test.cc
+    apply/long_work_test.cc
     apply/session_test.cc
     state/shard_model.h
     state/shard_model_test.cc

@@ -32,6 +32,9 @@ class DryRun {
   // command would do nothing or stop the shard, or it is a transaction step, which has no dry run);
   // stale_epoch (the state has changed, which ends the dry run); io_error, corruption.
   [[nodiscard]] virtual base::Status execute(base::ByteView command, std::string& results) = 0;
+  // Whether execute() has failed only because it needs another turn. The caller must then repeat
+  // the call, through port::ColdRead, and the command continues where it paused.
+  [[nodiscard]] virtual bool is_paused() const = 0;
   // Discards all entries and commands, including a command that failed halfway.
   virtual void rewind() = 0;
   // Reads what the command would read if the dry run had written nothing, and has no effect.

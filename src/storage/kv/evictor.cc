@@ -46,7 +46,7 @@ base::Result<bool> Evictor::measure() {
   if (first == caches.end() || state_.meta.extent.frozen()) {
     return false;
   }
-  OSTRAKA_TRY(state_.buffer.check_epoch());
+  OSTRAKA_TRY(state_.check_usable());
   OSTRAKA_TRY((*first)->size.measure());
   return std::ranges::any_of(caches, is_unmeasured);
 }
@@ -102,7 +102,7 @@ void Evictor::end_command() {
 }
 
 base::Result<std::string> Evictor::next_command() {
-  OSTRAKA_TRY(state_.buffer.check_epoch());
+  OSTRAKA_TRY(state_.check_usable());
   end_command();
   const std::optional<model::ShardBounds>& bounds = state_.meta.extent.bounds();
   codec::CommandBuilder command;

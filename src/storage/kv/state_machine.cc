@@ -7,12 +7,12 @@
 #include "codec/command/store_failure.h"
 #include "model/shard_id_ranges.h"
 #include "storage/kv/apply/applier.h"
+#include "storage/kv/apply/cluster_records.h"
 #include "storage/kv/apply/dry_run_layer.h"
 #include "storage/kv/apply/operations.h"
 #include "storage/kv/apply/prefetcher.h"
 #include "storage/kv/apply/sessions.h"
 #include "storage/kv/change_log/change_log_operations.h"
-#include "storage/kv/change_log_range.h"
 #include "storage/kv/etcd/etcd_shard.h"
 #include "storage/kv/evictor.h"
 #include "storage/kv/keys/snapshot_scans.h"
@@ -30,6 +30,7 @@
 #include "storage/kv/types/list/list_segments.h"
 
 #include <algorithm>
+#include <functional>
 #include <optional>
 #include <tuple>
 #include <utility>
@@ -68,6 +69,9 @@ class StateMachine::Impl {
       shared->attach(state);
     }
   }
+  Impl(const Impl&) = delete;
+  Impl& operator=(const Impl&) = delete;
+  ~Impl() { state.work.stop(); }
 
   // Returns the first error of an object store that `read` meets.
   template <typename Read>
@@ -97,6 +101,7 @@ class StateMachine::Impl {
   }
 
   base::Status load() {
+    state.work.stop();
     ++loads;
     version_before_load = std::max(version_before_load, state.meta.applied.cluster_version);
     applier.reset();
@@ -114,10 +119,17 @@ class StateMachine::Impl {
     if (failure.has_value()) {
       return std::unexpected(*failure);
     }
-    snapshot_scans.preserve();
-    state.changes.begin();
+    if (state.work.is_blocking_entry()) {
+      return base::fail(base::ErrorCode::busy, "the shard is executing a long read");
+    }
+    if (!state.work.has_entry()) {
+      snapshot_scans.preserve();
+      state.changes.begin();
+    }
     base::Status status = applier.apply(entries, listener);
-    state.changes.end();
+    if (!state.work.has_entry()) {
+      state.changes.end();
+    }
     if (!status.has_value() && shared != nullptr && is_of_missing_table(status.error().code)) {
       if (const base::Status undone = applier.is_inside_entry() ? load() : base::Status();
           !undone.has_value()) {
@@ -135,9 +147,18 @@ class StateMachine::Impl {
 
   base::Status read(base::ByteView encoded_command, std::string& results, ReadClock* clock,
                     IntentCheck locked) {
+    const auto run = [this, locked](base::ByteView command, std::string& out) {
+      return read(command, out, locked);
+    };
+    const bool is_resumed = state.work.is_owned_by(encoded_command.data());
     state.begin_read(clock);
-    const base::Status status = read(encoded_command, results, locked);
-    const bool saw_expired_key = state.end_read();
+    const base::Status status = state.work.read(encoded_command, results, run, [&] { return run; });
+    const bool saw_expired_key = state.end_read() || (is_resumed && long_read_saw_expired_key);
+    if (state.work.is_owned_by(encoded_command.data())) [[unlikely]] {
+      long_read_saw_expired_key = saw_expired_key;
+    } else if (is_resumed && clock != nullptr) [[unlikely]] {
+      std::ignore = clock->log_time();  // the caller must know that an earlier slice may have asked
+    }
     return status.has_value() && saw_expired_key
                ? base::fail(base::ErrorCode::too_stale, "a key whose time is just over")
                : status;
@@ -184,6 +205,14 @@ class StateMachine::Impl {
     }
   }
 
+  // Before the state is deleted or handed over, which must not happen inside an entry.
+  base::Status stop_readers() {
+    if (!state.work.has_entry()) {
+      state.work.stop();
+    }
+    return state.check_usable();
+  }
+
   // Later steps read an earlier state, so only the first step waits for locks.
   base::Status scan_snapshot(const codec::Operation& scan, TxnParticipant::Reading& reading,
                              codec::ResultWriter& out) {
@@ -206,6 +235,7 @@ class StateMachine::Impl {
   Evictor evictor{state};
   std::optional<base::Error> failure;
   std::uint64_t loads = 0;
+  bool long_read_saw_expired_key = false;
   // The engine may reopen at a state older than the raise, but a committed raise stays in force.
   model::ClusterVersion version_before_load;
 };
@@ -227,25 +257,52 @@ base::Status StateMachine::apply(std::span<const port::LogEntry> entries, ApplyL
 }
 
 base::Status StateMachine::prefetch(std::span<const port::LogEntry> entries) {
-  return impl_->read_ahead([&] { impl_->prefetcher.read_for(entries); });
+  Impl& impl = *impl_;
+  LongWork& work = impl.state.work;
+  const auto first = std::ranges::find(entries, protocol::EntryKind::data,
+                                       [](const auto& entry) { return entry.meta.kind; });
+  if (first == entries.end() || work.has_entry() ||
+      (!work.is_owned_by(first->payload.view().data()) && work.is_blocking_entry())) {
+    return {};
+  }
+  const auto reading = [&impl](auto batch) {
+    return [&impl, batch = std::move(batch)](base::ByteView, std::string&) {
+      return impl.read_ahead([&] { impl.prefetcher.read_for(batch); });
+    };
+  };
+  std::string none;
+  return work.read(first->payload.view(), none, reading(entries),
+                   [&] { return reading(std::vector(entries.begin(), entries.end())); });
 }
 
 base::Status StateMachine::prefetch(base::ByteView command) {
-  return impl_->read_ahead([&] { impl_->prefetcher.read_for_proposal(command); });
+  const auto run = [&impl = *impl_](base::ByteView write, std::string&) {
+    return impl.read_ahead([&] { impl.prefetcher.read_for_proposal(write); });
+  };
+  std::string none;
+  return impl_->state.work.read(command, none, run, [&] { return run; });
 }
 
 base::Status StateMachine::read(base::ByteView encoded_command, std::string& results,
                                 ReadClock* clock, IntentCheck locked) {
   if (impl_->shared != nullptr) [[unlikely]] {
     if (const auto write = codec::prefetched_write(encoded_command); write.has_value()) {
-      return impl_->answer_prefetch(*write, results);
+      const auto run = std::bind_front(&Impl::answer_prefetch, impl_.get());
+      return impl_->state.work.read(*write, results, run, [&] { return run; });
     }
+  }
+  if (impl_->state.work.is_open() && !bounds().has_value() &&
+      reads_cluster_records(encoded_command)) [[unlikely]] {
+    return read_beside_work(impl_->state, encoded_command, results);
   }
   const std::size_t size = results.size();
   const std::uint64_t segment_uses = impl_->list_segments.uses();
   base::Status status = impl_->read(encoded_command, results, clock, locked);
   if (!status.has_value()) {
     results.resize(size);
+    if (impl_->state.work.is_open()) {
+      return status;
+    }
     if (status.error().code == base::ErrorCode::not_in_memory) {
       impl_->prefetcher.read_named(encoded_command);
     }
@@ -264,7 +321,7 @@ base::Result<std::unique_ptr<DryRun>> StateMachine::begin_dry_run(base::WallTime
   if (impl_->failure.has_value()) {
     return std::unexpected(*impl_->failure);
   }
-  OSTRAKA_TRY(impl_->state.buffer.check_epoch());
+  OSTRAKA_TRY(impl_->state.check_usable());
   if (!impl_->state.buffer.is_writing()) {
     OSTRAKA_TRY(impl_->state.buffer.wait_for_write());  // fails if the engine refuses writes
   }
@@ -275,7 +332,7 @@ base::Result<std::unique_ptr<DryRun>> StateMachine::begin_dry_run(base::WallTime
 base::Result<std::size_t> StateMachine::count_keys(model::KeyspaceId keyspace, std::string& next,
                                                    std::size_t keys_max, KeyCount& count,
                                                    base::ByteView end) {
-  OSTRAKA_TRY(impl_->state.buffer.check_epoch());
+  OSTRAKA_TRY(impl_->state.check_usable());
   if (!impl_->state.meta.extent.overlaps_keyspace(keyspace)) {
     next.clear();
     return std::size_t{0};
@@ -284,14 +341,20 @@ base::Result<std::size_t> StateMachine::count_keys(model::KeyspaceId keyspace, s
       keyspace, next, {.keys = keys_max, .bytes = kScanBytesMax, .end = end}, count);
 }
 
-base::Status StateMachine::write_out() { return impl_->state.write(); }
+base::Status StateMachine::write_out() {
+  OSTRAKA_TRY(impl_->state.check_usable());
+  return impl_->state.write();
+}
 
 void StateMachine::wait_for_write() {
+  impl_->state.work.settle();
   // Refused writes stay buffered.
   std::ignore = impl_->state.buffer.wait_for_write();
 }
 
-model::LogIndex StateMachine::stored() const { return impl_->state.buffer.stored_index; }
+model::LogIndex StateMachine::stored() const {
+  return std::min(impl_->state.buffer.stored_index, applied());
+}
 
 port::Engine& StateMachine::engine() const { return impl_->state.engine; }
 
@@ -304,11 +367,13 @@ void StateMachine::note_interrupted_events() {
   }
 }
 
-model::LogIndex StateMachine::applied() const { return impl_->state.meta.applied.index; }
+bool StateMachine::is_executing_long_command() const { return impl_->state.work.is_progressing(); }
 
-model::Term StateMachine::applied_term() const { return impl_->state.meta.applied.term; }
+model::LogIndex StateMachine::applied() const { return impl_->state.work.position().index; }
 
-base::WallTime StateMachine::log_time() const { return impl_->state.meta.applied.log_time; }
+model::Term StateMachine::applied_term() const { return impl_->state.work.position().term; }
+
+base::WallTime StateMachine::log_time() const { return impl_->state.work.position().log_time; }
 
 std::shared_ptr<const model::Configuration> StateMachine::configuration() const {
   return impl_->state.meta.applied.configuration;
@@ -332,7 +397,10 @@ const std::optional<model::ShardFreeze>& StateMachine::freeze() const {
   return impl_->state.meta.merge.freeze;
 }
 
-void StateMachine::relinquish_keys() { impl_->state.relinquish_keys(); }
+void StateMachine::relinquish_keys() {
+  impl_->state.work.settle();
+  impl_->state.relinquish_keys();
+}
 
 void StateMachine::put_absorbed(port::WriteBatch& batch) const {
   std::string record;
@@ -366,6 +434,9 @@ void StateMachine::forget(std::uint64_t awaited) { impl_->state.awaited.remove(a
 
 // An engine error is dropped here: the next apply reports it, and expiry can wait until then.
 std::string StateMachine::expired_command(base::WallTime now, std::size_t max) {
+  if (impl_->state.work.is_blocking()) {
+    return {};
+  }
   std::string command = (impl_->state.is_etcd ? due_etcd_tick(impl_->state, now)
                                               : impl_->maintenance.expired_command(now, max))
                             .value_or(std::string());
@@ -373,7 +444,7 @@ std::string StateMachine::expired_command(base::WallTime now, std::size_t max) {
 }
 
 UnresolvedTxns StateMachine::unresolved_txns(base::WallTime now, std::size_t max) const {
-  return impl_->steps.unresolved_txns(now, max);
+  return impl_->state.work.is_open() ? UnresolvedTxns() : impl_->steps.unresolved_txns(now, max);
 }
 
 bool StateMachine::has_expired_sessions(base::WallTime now) const {
@@ -381,6 +452,9 @@ bool StateMachine::has_expired_sessions(base::WallTime now) const {
 }
 
 base::WallTime StateMachine::idle_until() const {
+  if (impl_->state.work.is_open()) {
+    return {};
+  }
   std::int64_t due = impl_->state.expiry_min;
   if (bounds().has_value() && !removes_expired_data(impl_->state, bounds()->keyspace)) {
     due = std::numeric_limits<std::int64_t>::max();
@@ -397,8 +471,10 @@ base::WallTime StateMachine::idle_until() const {
 }
 
 void StateMachine::release_memory() {
-  impl_->state.release_memory();
-  impl_->state.is_memory_released = true;
+  if (!impl_->state.work.is_blocking()) {
+    impl_->state.release_memory();
+    impl_->state.is_memory_released = true;
+  }
 }
 
 void StateMachine::use_memory() { impl_->state.is_memory_released = false; }
@@ -406,6 +482,9 @@ void StateMachine::use_memory() { impl_->state.is_memory_released = false; }
 std::size_t StateMachine::waiting_bytes() const { return impl_->state.buffer.waiting_bytes(); }
 
 void StateMachine::trim_to_budget() {
+  if (impl_->state.work.is_blocking()) {
+    return;
+  }
   impl_->state.buffer.cache.shrink_to_budget();
   impl_->state.buffer.elements.cache().shrink_to_budget();
   impl_->list_segments.trim();
@@ -413,6 +492,9 @@ void StateMachine::trim_to_budget() {
 
 // With shared storage, the leader's deletions reach the other replicas in its tables.
 bool StateMachine::collect_garbage(std::size_t max_keys, bool leads) {
+  if (impl_->state.work.is_blocking()) {
+    return true;
+  }
   // A quiescent shard would never release the engine snapshot of an abandoned scan.
   const bool has_scans = impl_->snapshot_scans.expire();
   if (impl_->shared != nullptr) {
@@ -426,7 +508,8 @@ bool StateMachine::collect_garbage(std::size_t max_keys, bool leads) {
 }
 
 std::uint64_t StateMachine::state_hash() {
-  const base::Status written = write_out();
+  impl_->state.work.settle();
+  const base::Status written = impl_->state.write();
   OSTRAKA_ASSERT(written.has_value(), "the engine takes writes");
   const tables::AllowStoreWaits waits;
   const auto hash = hash_state(impl_->state, impl_->sessions);
@@ -453,6 +536,7 @@ std::vector<port::FamilyRange> StateMachine::ranges() const {
 }
 
 base::Status StateMachine::erase(bool leaves_tombstone) {
+  OSTRAKA_TRY(impl_->stop_readers());
   OSTRAKA_TRY(impl_->state.write());
   const auto batch = impl_->state.engine.new_batch();
   for (const port::FamilyRange& range : ranges()) {
@@ -476,6 +560,7 @@ base::Status StateMachine::erase(bool leaves_tombstone) {
 }
 
 base::Status StateMachine::become_log_only() {
+  OSTRAKA_TRY(impl_->stop_readers());
   OSTRAKA_TRY(impl_->state.write());
   const ShardState& state = impl_->state;
   if (state.meta.applied.cluster_version < model::kClusterVersionLogReplicas) {
@@ -500,76 +585,13 @@ base::Status StateMachine::recover_as(model::ShardId successor,
   if (!state.meta.extent.bounds().has_value()) {
     return base::fail(base::ErrorCode::not_found, "what the shard holds");
   }
-  OSTRAKA_TRY(state.buffer.check_epoch());
+  OSTRAKA_TRY(impl_->stop_readers());
   OSTRAKA_TRY(state.buffer.wait_for_write());
   if (state.is_etcd) {
     OSTRAKA_TRY(note_etcd_recovery(state));
   }
   put_recovered_shard(state, successor, members);
   return state.engine.write(*state.buffer.batch);
-}
-
-base::Result<std::vector<model::ShardId>> shards_in(port::Engine& engine) {
-  std::vector<model::ShardId> shards;
-  const auto it = engine.iterate({.family = port::Family::meta, .lower = {}, .upper = {}});
-  it->seek_first();
-  while (it->valid()) {
-    if (it->key().size() < kShardBytes) {
-      return base::fail(base::ErrorCode::corruption, "meta key");
-    }
-    const model::ShardId shard(versioned::get_u64_be(it->key().data()));
-    if (it->key() == meta_key(shard, MetaKind::applied)) {
-      shards.push_back(shard);
-    }
-    const std::string end = shard_end(shard);
-    if (end.empty()) {
-      break;
-    }
-    it->seek(end);
-  }
-  OSTRAKA_TRY(it->status());
-  return shards;
-}
-
-void put_replica_tombstone(port::WriteBatch& batch, model::ShardId shard) {
-  for (const port::FamilyRange& range : snapshot_ranges({.shard = shard})) {
-    batch.remove_range(range.family, range.lower, range.upper);
-  }
-  std::string mark;
-  base::Writer(mark).u8(kMetaFormatVersion);
-  batch.put(port::Family::meta, meta_key(shard, MetaKind::replica_tombstone), mark);
-}
-
-base::Result<bool> has_replica_tombstone(port::Engine& engine, model::ShardId shard) {
-  std::string mark;
-  return engine.get(port::Family::meta, meta_key(shard, MetaKind::replica_tombstone), mark);
-}
-
-base::Result<bool> had_replica(port::Engine& engine, model::ShardId shard) {
-  std::string mark;
-  return engine.get(port::Family::meta, meta_key(shard, MetaKind::had_replica), mark);
-}
-
-void remove_replica_tombstone(port::WriteBatch& batch, model::ShardId shard) {
-  batch.remove(port::Family::meta, meta_key(shard, MetaKind::replica_tombstone));
-}
-
-std::vector<port::FamilyRange> log_only_ranges(model::ShardId shard) {
-  std::vector<port::FamilyRange> ranges;
-  for (const MetaKind kind : {MetaKind::applied, MetaKind::configuration}) {
-    const std::string key = meta_key(shard, kind);
-    ranges.push_back({.family = port::Family::meta, .lower = key, .upper = key + '\0'});
-  }
-  return ranges;
-}
-
-std::vector<port::FamilyRange> ranges_of(model::ShardId shard, const model::ShardBounds& bounds) {
-  return snapshot_ranges({.shard = shard,
-                          .keys = {stored_interval(bounds)},
-                          .elements = {element_interval(bounds)},
-                          .old_versions = {old_version_interval(OldVersionKind::record, bounds),
-                                           old_version_interval(OldVersionKind::element, bounds)},
-                          .change_rows = change_log_range(bounds)});
 }
 
 }  // namespace ostraka::kv

@@ -109,10 +109,11 @@ class StateMachine {
   [[nodiscard]] base::Result<AppliedState> load();
 
   // Applies consecutive committed entries, starting at applied() + 1, and reports their results.
-  // Errors: busy (the engine stalls and the write buffer is full; progress is kept, so retry later
-  // from applied() + 1). format_unknown, malformed, io_error, disk_full and corruption stop apply
-  // until reload() and reset the state to what the engine holds. With shared storage also the
-  // errors of tables::TableCache::read(), after which applied() + 1 can be retried as after busy.
+  // Errors: busy (the engine stalls and the write buffer is full, or long work takes another turn,
+  // see apply/long_work.h; progress is kept, so retry later from applied() + 1). format_unknown,
+  // malformed, io_error, disk_full and corruption stop apply until reload() and reset the state to
+  // what the engine holds. With shared storage also the errors of tables::TableCache::read(), after
+  // which applied() + 1 can be retried as after busy.
   [[nodiscard]] base::Status apply(std::span<const port::LogEntry> entries,
                                    ApplyListener& listener);
   // Reads what apply() would read for these entries, without effect. In memory-only mode
@@ -151,6 +152,8 @@ class StateMachine {
   [[nodiscard]] SharedStorage* shared_storage() const;  // null with local storage
   // The leader has changed while entries were not applied; see KeyWatcher::on_events_missed().
   void note_interrupted_events();
+  // Whether a command that takes many turns has advanced within the last second. Any thread.
+  [[nodiscard]] bool is_executing_long_command() const;
   [[nodiscard]] model::LogIndex applied() const;
   [[nodiscard]] model::Term applied_term() const;
   [[nodiscard]] base::WallTime log_time() const;

@@ -3,8 +3,8 @@
 // Lua errors are C++ exceptions, so destructors run in the C++ functions that Lua calls.
 #pragma once
 
+#include "base/fiber.h"
 #include "platform/lua/internal/compiled_script_cache.h"
-#include "platform/lua/internal/fiber.h"
 #include "platform/lua/lua_interpreter.h"
 #include "port/interpreter.h"
 
@@ -95,7 +95,7 @@ class Machine {
   std::int64_t steps_left_ = 0;
   CompiledScriptCache compiled_;
   std::string digest_;  // a member, because loading a library may pause
-  Fiber fiber_;
+  base::Fiber fiber_;
 };
 
 }  // namespace ostraka::script

@@ -4,6 +4,7 @@
 #include "codec/log/entry.h"
 
 #include <algorithm>
+#include <functional>
 #include <utility>
 
 namespace ostraka::replica {
@@ -11,6 +12,8 @@ namespace {
 
 // Retry interval for a busy engine.
 constexpr base::Duration kBusyRetry = base::Duration::milliseconds(20);
+// Retry interval for a long entry that waits for its write.
+constexpr base::Duration kWriteRetry = base::Duration::milliseconds(1);
 // Retry interval for an object store that fails.
 constexpr base::Duration kStoreRetry = base::Duration::milliseconds(250);
 // An entry that keeps missing tables reads further ahead with each attempt.
@@ -55,6 +58,7 @@ void ApplyLoop::advance(model::LogIndex index) {
 void ApplyLoop::pause() {
   OSTRAKA_ASSERT(!applying_, "the state is not replaced inside an apply");
   paused_ = true;
+  is_inside_entry_ = false;
   cancel_batch();
   reading_ = false;
   ++read_epoch_;
@@ -177,7 +181,12 @@ base::Status ApplyLoop::apply_entries() {
   if (env_.state_machine.applied() != before) {
     missed_fetches_.clear();
     lacks_table_ = false;
+    is_inside_entry_ = false;
   }
+  const bool is_busy = !status.has_value() && status.error().code == base::ErrorCode::busy;
+  has_more_slices_ =
+      is_busy && std::erase_if(missed_, std::mem_fn(&port::EngineMiss::is_pause)) > 0;
+  is_inside_entry_ = is_busy && (is_inside_entry_ || has_more_slices_);
   return status;
 }
 
@@ -190,9 +199,14 @@ void ApplyLoop::cancel_batch() {
 }
 
 void ApplyLoop::apply_batch() {
-  if (env_.main_reactor != nullptr && std::ranges::any_of(batch_, involves_node) &&
-      exclusive_.defer([this] { apply_batch(); })) {
-    return;
+  if (env_.main_reactor != nullptr) {
+    // Commands stay on this reactor, because a long entry must continue on the thread that began
+    // it.
+    const bool is_exclusive = involves_node(batch_.front());
+    batch_.erase(std::ranges::find(batch_, !is_exclusive, involves_node), batch_.end());
+    if (is_exclusive && exclusive_.defer([this] { apply_batch(); })) {
+      return;
+    }
   }
   const model::LogIndex first = batch_.front().meta.index;
   const model::LogIndex last = batch_.back().meta.index;
@@ -255,11 +269,11 @@ void ApplyLoop::on_read(base::Result<std::vector<port::LogEntry>> entries) {
 
 void ApplyLoop::on_refused(base::Error error) {
   batch_.clear();
-  if (error.code == base::ErrorCode::not_in_memory) {
+  if (error.code == base::ErrorCode::not_in_memory || has_more_slices_) {
     run_later_.post();
   } else if (error.code == base::ErrorCode::busy) {
     // The applied part of the batch counts; the rest is retried.
-    retry_->arm(env_.executor.now() + kBusyRetry);
+    retry_->arm(env_.executor.now() + (is_inside_entry_ ? kWriteRetry : kBusyRetry));
   } else if (error.code == base::ErrorCode::disk_full || error.code == base::ErrorCode::io_error) {
     // The engine reopens itself once it can write again, and the state is then reloaded. A full
     // disk may last indefinitely; any other lasting error is fatal.

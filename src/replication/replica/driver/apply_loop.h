@@ -85,6 +85,8 @@ class ApplyLoop {
   [[nodiscard]] bool lacks_table() const { return lacks_table_; }
   // Inside StateMachine::apply now.
   [[nodiscard]] bool applying() const { return applying_; }
+  // A long entry has begun, and continues in a later turn.
+  [[nodiscard]] bool is_inside_entry() const { return is_inside_entry_; }
   [[nodiscard]] bool paused() const { return paused_ || held_; }
   [[nodiscard]] const std::optional<base::Error>& error() const { return error_; }
 
@@ -115,6 +117,8 @@ class ApplyLoop {
   bool paused_ = false;
   bool stopped_ = false;
   bool applying_ = false;
+  bool is_inside_entry_ = false;
+  bool has_more_slices_ = false;  // that entry waits for nothing
   bool reading_ = false;
   bool suspended_ = false;
   bool disk_full_ = false;

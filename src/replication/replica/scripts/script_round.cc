@@ -244,7 +244,7 @@ base::Status ScriptRound::run_script() {
     over_ = true;
   } else if (has_ended) {
     return finish_script();
-  } else if (is_late()) {
+  } else if (is_late() && !dry_run_->is_continuing()) {  // a command that has begun may end
     end_script("it ran for too long");
   }
   return {};

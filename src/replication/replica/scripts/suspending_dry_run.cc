@@ -40,9 +40,15 @@ base::Status SuspendingDryRun::execute(base::ByteView command, Access access,
   const bool may_write = access == Access::may_write;
   const bool only_fetches = may_write && !is_replay_short();
   const std::size_t size = results.size();
+  was_paused_ = dry_run_->is_paused();
+  if (only_fetches && !needs_replay_ && was_paused_) {
+    return execute_blocking(command, results);
+  }
   base::Status status;
+  bool is_replayed = false;
   const auto run = [&] {
     status = needs_replay_ ? replay() : base::Status();
+    is_replayed = status.has_value();
     if (status.has_value() && !only_fetches) {
       status = dry_run_->execute(command, results);
     } else if (status.has_value() && cache_ != nullptr && cache_->may_miss()) {
@@ -52,13 +58,14 @@ base::Status SuspendingDryRun::execute(base::ByteView command, Access access,
   is_suspended_ = !cold_.attempt(cache_, run, [this] { on_fetched_(); });
   if (is_suspended_) {
     results.resize(size);
-    needs_replay_ = needs_replay_ || (may_write && !only_fetches);
+    needs_replay_ =
+        dry_run_->is_paused() ? !is_replayed : needs_replay_ || (may_write && !only_fetches);
     has_replayed_ = has_replayed_ || needs_replay_;
     return {};
   }
   needs_replay_ = false;
   if (only_fetches) {
-    return status.has_value() ? dry_run_->execute(command, results) : status;
+    return status.has_value() ? execute_blocking(command, results) : status;
   }
   if (may_write) {
     steps_.emplace_back(Write{.bytes = command.size()});
@@ -67,23 +74,36 @@ base::Status SuspendingDryRun::execute(base::ByteView command, Access access,
   return status;
 }
 
+base::Status SuspendingDryRun::execute_blocking(base::ByteView command, std::string& results) {
+  port::EngineMisses pauses;
+  const port::EngineCache::TableMissScope scope(&pauses);
+  base::Status status = dry_run_->execute(command, results);
+  is_suspended_ = dry_run_->is_paused();
+  return is_suspended_ ? base::Status() : status;
+}
+
 base::Status SuspendingDryRun::replay() {
-  dry_run_->rewind();
-  base::ByteView commands = commands_;
+  if (!dry_run_->is_paused()) {
+    dry_run_->rewind();
+    replayed_steps_ = 0;
+    replayed_bytes_ = 0;
+  }
   std::string results;
-  for (const auto& step : steps_) {
+  for (; replayed_steps_ < steps_.size(); ++replayed_steps_) {
+    const auto& step = steps_[replayed_steps_];
     if (const auto* const entry = std::get_if<EntryBegin>(&step)) {
       static_cast<void>(dry_run_->begin_entry(entry->session, entry->first, entry->count));
       continue;
     }
     const std::size_t bytes = std::get<Write>(step).bytes;
     results.clear();
-    base::Status status = dry_run_->execute(commands.substr(0, bytes), results);
+    base::Status status =
+        dry_run_->execute(base::ByteView(commands_).substr(replayed_bytes_, bytes), results);
     // A malformed command had no effect the first time either.
     if (!status.has_value() && status.error().code != base::ErrorCode::malformed) {
       return status;
     }
-    commands.remove_prefix(bytes);
+    replayed_bytes_ += bytes;
   }
   return {};
 }

@@ -6,6 +6,8 @@
 // long, each write is first tried on the applied state instead, only to fetch its data. Data that
 // it needs because of the earlier writes is then read with a blocking read.
 //
+// A long command is also suspended after each slice of its work, and continues without a replay.
+//
 // Threads: the shard's reactor. Destruction cancels the callback.
 #pragma once
 
@@ -44,6 +46,8 @@ class SuspendingDryRun {
 
   // Whether the last command must be repeated.
   [[nodiscard]] bool is_suspended() const { return is_suspended_; }
+  // Whether it has paused more than once, so that it is in the middle of long work.
+  [[nodiscard]] bool is_continuing() const { return was_paused_ && dry_run_->is_paused(); }
   // Whether its data has yet to arrive.
   [[nodiscard]] bool is_fetching() const { return cold_.is_waiting(); }
 
@@ -59,6 +63,7 @@ class SuspendingDryRun {
 
   [[nodiscard]] bool is_replay_short() const;
   [[nodiscard]] base::Status replay();
+  [[nodiscard]] base::Status execute_blocking(base::ByteView command, std::string& results);
 
   std::unique_ptr<kv::DryRun> dry_run_;
   port::EngineCache* cache_;  // may be null
@@ -67,7 +72,10 @@ class SuspendingDryRun {
   // What a replay repeats. No longer extended once a replay would be long.
   std::vector<std::variant<EntryBegin, Write>> steps_;
   std::string commands_;
+  std::size_t replayed_steps_ = 0;  // where a paused replay continues
+  std::size_t replayed_bytes_ = 0;
   bool is_suspended_ = false;
+  bool was_paused_ = false;    // before the last call
   bool needs_replay_ = false;  // the dry run holds a part of a write
   bool has_replayed_ = false;
 };

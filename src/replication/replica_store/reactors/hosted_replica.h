@@ -52,7 +52,7 @@ class HostedReplica final : public ReplicaProxy, private port::DurableListener {
   [[nodiscard]] const ReactorLink& link() const { return link_; }
   [[nodiscard]] std::uint64_t number() const { return number_; }
 
-  // On the replica's reactor, except for Replica::term().
+  // On the replica's reactor, except for what Store::term() and its neighbours use.
   [[nodiscard]] replica::Replica& replica() const { return replica_; }
   [[nodiscard]] kv::KeyWatcher::Subscription subscription() const;
   void on_role_change(const protocol::RoleChange& role);

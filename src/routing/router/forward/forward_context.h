@@ -52,6 +52,16 @@ class Context {
     return {.node = leader == options.self ? model::NodeId{} : leader, .here = false};
   }
 
+  // Whether a call with this deadline must end. While the local replica executes a long command,
+  // calls wait for it as they would in Redis, and `deadline` becomes the time of the next check.
+  [[nodiscard]] bool is_overdue(base::Instant& deadline, base::Instant now) const {
+    constexpr base::Duration kGrace = base::Duration::seconds(25);  // well below a session's life
+    if (deadline <= now && now < deadline + kGrace && shard.is_executing_long_command()) {
+      deadline = now + base::Duration::milliseconds(250);
+    }
+    return deadline <= now;
+  }
+
   port::Executor& executor;
   Shard& shard;
   peer::Transport& transport;

@@ -451,8 +451,8 @@ void ReadPath::tick(base::Instant now) {
     bool ended = false;
     for (std::size_t i = 0; i < active_.size();) {
       ReadSlot& slot = *active_[i];
-      if (slot.call->deadline > now) {
-        earliest_deadline_ = std::min(earliest_deadline_, slot.call->deadline);
+      if (base::Instant due = slot.call->deadline; !context_.is_overdue(due, now)) {
+        earliest_deadline_ = std::min(earliest_deadline_, due);
         ++i;
         continue;
       }

@@ -470,8 +470,8 @@ void WritePath::expire_window(base::Instant now) {
     if (slot.call == nullptr) {
       continue;
     }
-    if (slot.call->deadline > now) {
-      earliest_deadline_ = std::min(earliest_deadline_, slot.call->deadline);
+    if (base::Instant due = slot.call->deadline; !context_.is_overdue(due, now)) {
+      earliest_deadline_ = std::min(earliest_deadline_, due);
       continue;
     }
     replace_by_touch(slot);  // keeps the serial: a gap would block all later writes
@@ -499,8 +499,8 @@ void WritePath::expire_pending(base::Instant now) {
     if (pending.call == nullptr) {
       continue;
     }
-    if (pending.call->deadline > now) {
-      earliest_deadline_ = std::min(earliest_deadline_, pending.call->deadline);
+    if (base::Instant due = pending.call->deadline; !context_.is_overdue(due, now)) {
+      earliest_deadline_ = std::min(earliest_deadline_, due);
       continue;
     }
     pending_[i].call = nullptr;

@@ -22,10 +22,21 @@ namespace {
 
 // Buffer capacity retained between batches.
 constexpr std::size_t kArenaKept = std::size_t{4} << 20;
+// A long entry that leaves more than this many batches of writes also writes them in slices.
+constexpr std::size_t kBatchesOfLongWrite = 8;
+
+base::Status suspended() { return base::fail(base::ErrorCode::busy, "a long entry is under way"); }
 
 }  // namespace
 
 base::Status Applier::apply(std::span<const port::LogEntry> entries, ApplyListener& listener) {
+  if (state_.work.has_entry()) [[unlikely]] {
+    OSTRAKA_ASSERT(
+        !entries.empty() && entries.front().meta.index == state_.work.position().index.next(),
+        "a suspended entry is applied again");
+    OSTRAKA_TRY(resume_commands(listener));
+    entries = entries.subspan(1);
+  }
   if (state_.shared != nullptr && !state_.meta.is_log_only()) [[unlikely]] {
     return apply_shared(entries, listener);
   }
@@ -172,12 +183,14 @@ base::Status Applier::apply_data(const port::LogEntry& entry, ApplyListener& lis
       header.type == codec::EntryType::commands) [[unlikely]] {
     OSTRAKA_TRY(prepare_flush(reader, entry.meta.index, listener));
   }
+  if (header.type == codec::EntryType::commands) [[likely]] {
+    return begin_commands(
+        entry,
+        {.index = entry.meta.index, .term = entry.meta.term, .header = header, .reader = reader},
+        listener);
+  }
   OSTRAKA_TRY(begin_entry(header));
   switch (header.type) {
-    case codec::EntryType::commands:
-      OSTRAKA_TRY(apply_sections(header, reader, entry.meta.index));
-      OSTRAKA_TRY(end_commands());
-      break;
     case codec::EntryType::register_session:
       if (!header.session.is_none()) {
         sessions_.add(header.session);
@@ -199,6 +212,7 @@ base::Status Applier::apply_data(const port::LogEntry& entry, ApplyListener& lis
     case codec::EntryType::merge_shards:
       OSTRAKA_TRY(merge_shards(reader, entry.meta.index, listener));
       break;
+    case codec::EntryType::commands:
     case codec::EntryType::advance_time:
     case codec::EntryType::state_hash:
     case codec::EntryType::consistency_check:
@@ -214,6 +228,65 @@ base::Status Applier::apply_data(const port::LogEntry& entry, ApplyListener& lis
   }
   return header.type == codec::EntryType::state_hash ? report_state_hash(entry.meta.index, listener)
                                                      : base::Status();
+}
+
+base::Status Applier::begin_commands(const port::LogEntry& entry, const Commands& commands,
+                                     ApplyListener& listener) {
+  if (!listener.allows_yield()) {
+    return run_commands(commands);
+  }
+  const std::size_t earlier = notifications_.size();
+  if (const std::optional<base::Status> outcome = state_.work.begin_entry(
+          [this, &commands](base::ByteView, std::string&) { return run_commands(commands); });
+      outcome.has_value()) [[likely]] {
+    return *outcome;
+  }
+  suspended_payload_ = entry.payload;
+  deliver_results(earlier, listener);  // those entries count as applied
+  return suspended();
+}
+
+base::Status Applier::resume_commands(ApplyListener& listener) {
+  const std::optional<base::Status> outcome = state_.work.resume_entry();
+  if (!outcome.has_value()) {
+    return suspended();
+  }
+  suspended_payload_ = {};
+  OSTRAKA_TRY(*outcome);
+  if (state_.shared != nullptr) {
+    OSTRAKA_TRY(state_.shared->engine().take_read_error());
+  }
+  is_inside_entry_ = false;
+  deliver(listener);
+  return {};
+}
+
+base::Status Applier::run_commands(Commands commands) {
+  OSTRAKA_TRY(begin_entry(commands.header));
+  OSTRAKA_TRY(apply_sections(commands.header, commands.reader, commands.index));
+  OSTRAKA_TRY(end_commands());
+  state_.meta.applied.index = commands.index;
+  state_.meta.applied.term = commands.term;
+  if (state_.work.has_entry() && state_.work.has_suspended()) [[unlikely]] {
+    write_long_entry();
+  }
+  return {};
+}
+
+// Otherwise the next checkpoint would wait for the write on the reactor. After an error the writes
+// stay buffered, and flush_if_full() reports it.
+void Applier::write_long_entry() {
+  const std::size_t limit = state_.options.write_behind_bytes;
+  const auto await_write = [&buffer = state_.buffer] {
+    while (buffer.is_writing() && LongWork::wait()) {
+    }
+    return !LongWork::is_stopping() && buffer.wait_for_write().has_value();
+  };
+  if (limit != 0 && state_.shared == nullptr &&
+      state_.buffer.waiting_bytes() / kBatchesOfLongWrite > limit && await_write()) {
+    state_.begin_write();
+    std::ignore = await_write();
+  }
 }
 
 base::Status Applier::raise_cluster_version(codec::EntryReader& reader) {
@@ -512,8 +585,8 @@ void Applier::queue_result(model::SessionId session, model::Serial serial) {
   notifications_.push_back(told);
 }
 
-void Applier::deliver(ApplyListener& listener) {
-  for (const Notification& told : notifications_) {
+void Applier::deliver_results(std::size_t count, ApplyListener& listener) {
+  for (const Notification& told : std::span(notifications_).first(count)) {
     if (told.error.has_value()) {
       listener.on_result(told.session, told.serial, base::fail(*told.error));
     } else {
@@ -521,6 +594,12 @@ void Applier::deliver(ApplyListener& listener) {
                          base::ByteView(arena_).substr(told.offset, told.size));
     }
   }
+  notifications_.erase(notifications_.begin(),
+                       notifications_.begin() + static_cast<std::ptrdiff_t>(count));
+}
+
+void Applier::deliver(ApplyListener& listener) {
+  deliver_results(notifications_.size(), listener);
   drop();
   if (state_.awaited.has_written()) {
     listener.on_awaited(state_.awaited.take_written());

@@ -33,6 +33,7 @@ class Applier {
     drop();
     mvcc_flush_.reset();
     is_inside_entry_ = false;
+    suspended_payload_ = {};
   }
   // Whether a failed apply() has left the state with a part of an entry.
   [[nodiscard]] bool is_inside_entry() const { return is_inside_entry_; }
@@ -47,12 +48,26 @@ class Applier {
     std::size_t size = 0;
   };
 
+  // An entry of commands, without a reference to the caller's copy.
+  struct Commands {
+    model::LogIndex index;
+    model::Term term;
+    codec::EntryHeader header;
+    codec::EntryReader reader;
+  };
+
   [[nodiscard]] base::Status apply_shared(std::span<const port::LogEntry> entries,
                                           ApplyListener& listener);
   [[nodiscard]] base::Status apply_manifest_step(codec::EntryReader& reader,
                                                  const port::LogEntry& entry);
   [[nodiscard]] base::Status apply_one(const port::LogEntry& entry, ApplyListener& listener);
   [[nodiscard]] base::Status apply_data(const port::LogEntry& entry, ApplyListener& listener);
+  // These two fail with `busy` while the entry is suspended (long_work.h).
+  [[nodiscard]] base::Status begin_commands(const port::LogEntry& entry, const Commands& commands,
+                                            ApplyListener& listener);
+  [[nodiscard]] base::Status resume_commands(ApplyListener& listener);
+  [[nodiscard]] base::Status run_commands(Commands commands);
+  void write_long_entry();
   [[nodiscard]] base::Status begin_entry(const codec::EntryHeader& header);
   // Returns the errors that the entry's writes could not return themselves.
   [[nodiscard]] base::Status end_commands();
@@ -89,6 +104,7 @@ class Applier {
   [[nodiscard]] base::Status report_state_hash(model::LogIndex index, ApplyListener& listener);
   [[nodiscard]] base::Status begin_check(codec::EntryReader& reader, model::LogIndex index);
   void deliver(ApplyListener& listener);
+  void deliver_results(std::size_t count, ApplyListener& listener);
   void drop();
 
   ShardState& state_;
@@ -96,6 +112,7 @@ class Applier {
   Sessions& sessions_;
   MvccFlush mvcc_flush_;
   bool is_inside_entry_ = false;  // meaningful only with shared storage
+  base::Buffer suspended_payload_;
   std::vector<codec::Operation> decoded_;
   std::string reply_;
   std::size_t entry_result_bytes_ = 0;  // of the commands that the current entry has executed

@@ -17,17 +17,12 @@ DryRunLayer::DryRunLayer(ShardState& state, TxnParticipant& steps, const Session
       loads_(loads),
       applied_(state.meta.applied.index),
       index_(state.meta.applied.index),
-      overlay_(std::in_place, state),
-      refusals_(state.locks.refusals),
       log_time_(std::max(state.meta.applied.log_time, log_time)) {}
 
 std::optional<model::Serial> DryRunLayer::begin_entry(model::SessionId session, model::Serial first,
                                                       std::uint32_t count) {
   index_ = index_.next();
-  {
-    const Overlay::Scope turn(*overlay_, log_time_);
-    state_.begin_entry();
-  }
+  begins_entry_ = true;
   auto tried = tried_.find(session);
   if (tried == tried_.end()) {
     const auto last = sessions_.last_serial(session, log_time_);
@@ -45,17 +40,52 @@ std::optional<model::Serial> DryRunLayer::begin_entry(model::SessionId session, 
 }
 
 base::Status DryRunLayer::execute(base::ByteView command, std::string& results) {
-  return execute_in(*overlay_, refusals_, command, results);
+  LongWork& work = state_.work;
+  is_paused_ = false;
+  if (work.has_entry() || (is_inside_command_ && !work.is_owned_by(this))) {
+    return base::fail(base::ErrorCode::stale_epoch, "the shard's state has moved on");
+  }
+  if (!is_inside_command_ && work.is_blocking()) {
+    is_paused_ = true;
+    return LongWork::later();
+  }
+  base::Status status = work.run(this, command, results, [this](auto kept, std::string& out) {
+    is_inside_command_ = true;
+    if (!overlay_.has_value()) {
+      overlay_.emplace(state_);
+      refusals_ = state_.locks.refusals;
+    }
+    if (std::exchange(begins_entry_, false)) {
+      const Overlay::Scope turn(*overlay_, log_time_);
+      state_.begin_entry();
+    }
+    return execute_in(*overlay_, refusals_, kept, out);
+  });
+  is_paused_ = !is_inside_command_ || work.is_owned_by(this);
+  is_inside_command_ = work.is_owned_by(this);
+  return status;
+}
+
+void DryRunLayer::stop_command() {
+  if (std::exchange(is_inside_command_, false) && state_.work.is_owned_by(this)) {
+    state_.work.stop();
+  }
 }
 
 void DryRunLayer::rewind() {
+  stop_command();
+  is_paused_ = false;
+  begins_entry_ = false;
   index_ = applied_;
   tried_.clear();
-  overlay_.emplace(state_);
-  refusals_ = state_.locks.refusals;
+  overlay_.reset();
 }
 
 void DryRunLayer::try_on_applied_state(base::ByteView command) {
+  if (state_.work.is_open()) {
+    return;
+  }
+  const LongWork::Trial trial(state_.work);
   Overlay discarded(state_);
   LockConflicts refusals;
   std::string results;

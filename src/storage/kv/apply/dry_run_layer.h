@@ -21,11 +21,15 @@ class DryRunLayer final : public DryRun {
   // `loads` counts the loads of the state; a reload invalidates the dry run.
   DryRunLayer(ShardState& state, TxnParticipant& steps, const Sessions& sessions,
               const std::uint64_t& loads, base::WallTime log_time);
+  DryRunLayer(const DryRunLayer&) = delete;
+  DryRunLayer& operator=(const DryRunLayer&) = delete;
+  ~DryRunLayer() override { stop_command(); }
 
   [[nodiscard]] std::optional<model::Serial> begin_entry(model::SessionId session,
                                                          model::Serial first,
                                                          std::uint32_t count) override;
   [[nodiscard]] base::Status execute(base::ByteView command, std::string& results) override;
+  [[nodiscard]] bool is_paused() const override { return is_paused_; }
   void rewind() override;
   void try_on_applied_state(base::ByteView command) override;
 
@@ -33,6 +37,7 @@ class DryRunLayer final : public DryRun {
   [[nodiscard]] base::Status execute_in(Overlay& overlay, LockConflicts& refusals,
                                         base::ByteView command, std::string& results);
   [[nodiscard]] bool flushes_shard() const;
+  void stop_command();
 
   ShardState& state_;
   TxnParticipant& participant_;
@@ -43,9 +48,13 @@ class DryRunLayer final : public DryRun {
   model::LogIndex index_;
   std::map<model::SessionId, model::Serial> tried_;  // last serial of each session
   std::vector<codec::Operation> decoded_;
-  std::optional<Overlay> overlay_;  // always set
+  std::optional<Overlay> overlay_;  // made by the first command
   LockConflicts refusals_;          // swapped with the state's counts
   const base::WallTime log_time_;
+  // The next command begins the entry, because other work may occupy the state until then.
+  bool begins_entry_ = false;
+  bool is_paused_ = false;
+  bool is_inside_command_ = false;
 };
 
 }  // namespace ostraka::kv

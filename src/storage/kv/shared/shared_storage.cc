@@ -49,7 +49,7 @@ base::Status SharedStorage::load() {
 }
 
 bool SharedStorage::is_manifest_written() const {
-  return state_->buffer.check_epoch().has_value() && state_->buffer.batch->empty();
+  return state_->check_usable().has_value() && state_->buffer.batch->empty();
 }
 
 void SharedStorage::expect_job(std::uint64_t token) {

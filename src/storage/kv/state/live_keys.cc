@@ -20,6 +20,10 @@ constexpr std::size_t kCapacityKept = std::size_t{1} << 16;
 }  // namespace
 
 void LiveKeys::select(model::KeyspaceId keyspace, base::ByteView key) {
+  // The cluster's own records are read beside suspended work, so their commands are never split.
+  if (keyspace < model::kPartitionedEnd) [[likely]] {
+    LongWork::step();
+  }
   key_.clear();
   versioned::append_prefix(key_, state_.prefix(keyspace));
   state_.meta.extent.append_position(key_, key);
@@ -33,6 +37,9 @@ void LiveKeys::select_position(model::KeyspaceId keyspace, base::ByteView positi
 }
 
 base::Result<bool> LiveKeys::load(CachedRecord& record) {
+  if (LongWork::is_stopping()) [[unlikely]] {
+    return LongWork::stopped();
+  }
   if (state_.buffer.cache.find(key_, hash_, record)) {
     return true;
   }

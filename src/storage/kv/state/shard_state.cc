@@ -116,6 +116,12 @@ void ShardState::emit_pending() {
   meta.emit_applied(*buffer.batch);
 }
 
+base::Status ShardState::check_usable() {
+  return work.is_blocking()
+             ? base::fail(base::ErrorCode::busy, "the shard is executing a long command")
+             : buffer.check_epoch();
+}
+
 base::Status ShardState::write() {
   OSTRAKA_TRY(buffer.check_epoch());
   OSTRAKA_TRY(buffer.wait_for_write());

@@ -9,6 +9,7 @@
 #include "base/result.h"
 #include "port/engine.h"
 #include "storage/kv/apply/command_meter.h"
+#include "storage/kv/apply/long_work.h"
 #include "storage/kv/cache/caches.h"
 #include "storage/kv/change_log/change_log.h"
 #include "storage/kv/keys/removal_history.h"
@@ -53,6 +54,8 @@ class ShardState {
   // Writes the pending keys in key order, the applied record and the rest of `batch` to the engine
   // atomically. After an error, everything stays buffered.
   [[nodiscard]] base::Status write();
+  // Whether code outside the open long work may use the keys and buffers. Errors: busy, io_error.
+  [[nodiscard]] base::Status check_usable();
   // Adds all pending writes and the applied record to the batch. write() calls this.
   void emit_pending();
   // As write(), but asynchronous: the writes are `leaving` until buffer.wait_for_write(). Requires
@@ -163,6 +166,7 @@ class ShardState {
   const StateMachineOptions options;
   ShardMeta meta{shard, engine, options};
   WriteBuffer buffer{shard, engine, options};
+  LongWork work{meta.applied, buffer, options};
   std::uint64_t expired_keys = 0;  // removed since startup; not replicated
   CommandMeter meter;
   Keyspaces keyspaces;

@@ -1,6 +1,7 @@
 #include "storage/kv/types/collection/elements.h"
 
 #include "base/assert.h"
+#include "storage/kv/apply/long_work.h"
 
 #include <optional>
 
@@ -20,9 +21,49 @@ std::optional<bool> find_in(const RowWrites& writes, base::ByteView row, std::st
   return found->second.present;
 }
 
+// Counts each row as a step of long work.
+class CountedRows final : public RowIterator {
+ public:
+  explicit CountedRows(std::unique_ptr<RowIterator> rows) : rows_(std::move(rows)) { count(); }
+
+  [[nodiscard]] bool valid() const override { return !is_stopped_ && rows_->valid(); }
+  void step() override {
+    count();
+    rows_->step();
+  }
+  [[nodiscard]] base::ByteView key() const override { return rows_->key(); }
+  [[nodiscard]] base::ByteView value() const override { return rows_->value(); }
+  [[nodiscard]] base::Status status() const override {
+    return is_stopped_ ? LongWork::stopped() : rows_->status();
+  }
+
+ private:
+  void count() {
+    LongWork::step();
+    is_stopped_ = LongWork::is_stopping();
+  }
+
+  std::unique_ptr<RowIterator> rows_;
+  bool is_stopped_ = false;
+};
+
+// Freeing a million rows takes longer than a turn.
+void clear_in_steps(RowWrites& writes) {
+  constexpr std::size_t kClearedAtOnceMax = 65'536;
+  while (writes.size() > kClearedAtOnceMax) {
+    LongWork::step();
+    writes.erase(writes.begin());
+  }
+  writes.clear();
+}
+
 }  // namespace
 
 base::Result<bool> Elements::get(base::ByteView row, std::string& value) const {
+  LongWork::step();
+  if (LongWork::is_stopping()) [[unlikely]] {
+    return LongWork::stopped();
+  }
   if (const auto present = dry_run_ != nullptr ? find_in(*dry_run_, row, value) : std::nullopt) {
     return *present;
   }
@@ -48,11 +89,12 @@ base::Result<bool> Elements::get_applied(base::ByteView row, std::string& value)
 std::unique_ptr<RowIterator> Elements::iter(RowRange range, CacheFill cache_fill) const {
   OSTRAKA_ASSERT(!range.upper.empty(), "rows of one collection");
   if (dry_run_ == nullptr) {
-    return cache_fill == CacheFill::yes ? cache_.iter(std::move(range)) : scan_applied(range);
+    return std::make_unique<CountedRows>(
+        cache_fill == CacheFill::yes ? cache_.iter(std::move(range)) : scan_applied(range));
   }
-  return scan_layer(*dry_run_, range,
-                    cache_fill == CacheFill::yes ? cache_.iter(range) : scan_applied(range),
-                    scans_in_layers_);
+  return std::make_unique<CountedRows>(scan_layer(
+      *dry_run_, range, cache_fill == CacheFill::yes ? cache_.iter(range) : scan_applied(range),
+      scans_in_layers_));
 }
 
 std::unique_ptr<RowIterator> Elements::scan_applied(const RowRange& range) const {
@@ -101,6 +143,7 @@ void Elements::save_old_version(base::ByteView row, bool is_new) {
 }
 
 void Elements::put(base::ByteView row, base::ByteView value, bool is_new) {
+  LongWork::step();
   if (old_versions_.is_on()) [[unlikely]] {
     save_old_version(row, is_new);
   }
@@ -123,6 +166,7 @@ void Elements::put(base::ByteView row, base::ByteView value, bool is_new) {
 }
 
 void Elements::remove(base::ByteView row) {
+  LongWork::step();
   if (old_versions_.is_on()) [[unlikely]] {
     save_old_version(row, false);
   }
@@ -168,6 +212,7 @@ void Elements::fence(const std::string& rows) {
 void Elements::emit(port::WriteBatch& batch) {
   new_collections_.clear();
   for (auto& [row, write] : pending_) {
+    LongWork::step();
     if (write.emitted) {
       continue;
     }
@@ -187,8 +232,12 @@ void Elements::leave() {
   pending_bytes_ = 0;
 }
 
+void Elements::finish_write() { clear_in_steps(leaving_); }
+
+Elements::DryRunWrites::~DryRunWrites() { clear_in_steps(writes_); }
+
 void Elements::clear_pending() {
-  pending_.clear();
+  clear_in_steps(pending_);
   pending_bytes_ = 0;
 }
 

@@ -87,7 +87,7 @@ class Elements final : private RowSource {
   void emit(port::WriteBatch& batch);
   // Marks the buffered writes as in flight until finish_write().
   void leave();
-  void finish_write() { leaving_.clear(); }
+  void finish_write();
   // Call when the engine has the pending writes.
   void clear_pending();
   // clear() drops the buffered writes. While `is_cleared` is set, the engine's rows are ignored.
@@ -126,6 +126,12 @@ class Elements final : private RowSource {
 };
 
 class Elements::DryRunWrites {
+ public:
+  DryRunWrites() = default;
+  DryRunWrites(const DryRunWrites&) = delete;
+  DryRunWrites& operator=(const DryRunWrites&) = delete;
+  ~DryRunWrites();
+
  private:
   friend class Elements;
   RowWrites writes_;

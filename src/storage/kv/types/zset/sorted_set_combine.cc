@@ -76,6 +76,7 @@ class Combination {
       OSTRAKA_ASSIGN(outcome, filter(!subtracts, members));
     }
     std::ranges::sort(members, [](const ScoredMember& a, const ScoredMember& b) {
+      LongWork::step();
       return a.score != b.score ? a.score < b.score : a.name < b.name;
     });
     return outcome;
@@ -148,8 +149,10 @@ class Combination {
       }
       OSTRAKA_TRY(iter.status());
     }
-    for (const auto& [name, score] : all) {
-      members.push_back({.name = name, .score = score});
+    while (!all.empty()) {
+      LongWork::step();
+      auto member = all.extract(all.begin());
+      members.push_back({.name = std::move(member.key()), .score = member.mapped()});
     }
     return Outcome::done;
   }

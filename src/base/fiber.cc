@@ -1,4 +1,4 @@
-#include "platform/lua/internal/fiber.h"
+#include "base/fiber.h"
 
 #include "base/assert.h"
 
@@ -18,7 +18,7 @@
 #endif
 #endif
 
-namespace ostraka::script {
+namespace ostraka::base {
 namespace {
 
 // Enough for Lua's own limits (200 nested C calls, each with 8 KiB buffers) plus a state machine
@@ -90,4 +90,4 @@ void Fiber::leave() {
 #endif
 }
 
-}  // namespace ostraka::script
+}  // namespace ostraka::base

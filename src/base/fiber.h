@@ -1,15 +1,16 @@
-// A fiber: a function with its own stack that can be suspended and resumed. It lets a script pause
-// anywhere, even inside Lua library functions that cannot yield.
+// A fiber: a function with its own stack that can be suspended and resumed. It lets a script or a
+// long command pause anywhere, even inside library functions that cannot yield.
 //
-// Threads: one; always enter from the same thread. Destroying a suspended fiber frees its stack
-// without running destructors, so call leave() only where no destructor is pending.
+// Threads: one at a time. A suspended frame may keep a thread-local's address. Destroying a
+// suspended fiber frees its stack without running destructors, so call leave() only where no
+// destructor is pending.
 #pragma once
 
 #include <ucontext.h>
 
 #include <cstddef>
 
-namespace ostraka::script {
+namespace ostraka::base {
 
 class Fiber {
  public:
@@ -41,4 +42,4 @@ class Fiber {
   [[maybe_unused]] void* thread_outside_ = nullptr;
 };
 
-}  // namespace ostraka::script
+}  // namespace ostraka::base
