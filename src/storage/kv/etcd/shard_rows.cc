@@ -37,6 +37,10 @@ base::Status ShardRows::scan(base::ByteView lower, base::ByteView upper, etcd::D
     cursor.seek_reverse(keyspace_, lower, upper);
   }
   for (; cursor.valid(); cursor.advance()) {
+    LongWork::step();
+    if (LongWork::is_stopping()) {
+      return LongWork::stopped();
+    }
     LiveRecord live;
     OSTRAKA_ASSIGN(const bool is_present, cursor.read(live));
     if (is_present && !visit(cursor.user_key(), live.value)) {
