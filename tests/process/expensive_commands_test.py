@@ -10,13 +10,14 @@ import time
 
 from backups import ask, wait_for_backups
 from harness import Cluster, Redis, RedisError, wait_until
-from memory_limits_test import CAPPED, MEGA
+from memory_limits_test import CAPPED, MEGA, peak_mega
 
 HERE = pathlib.Path(__file__).parent
 TABLE = HERE / "../../src/gateway/resp/commands.def"
 TEMPLATES = 1  # the database from which each case gets its keys
 AMPLIFIED, PLAIN = 1500, 10  # repetitions
-RESIDENT_MEGA_MAX = 1400  # less than the data that the repetitions ask for
+RESIDENT_MEGA_MAX = 2048  # what the node counts as available
+GROWTH_MEGA_MAX = 1000  # for one case; much less than the data that the repetitions ask for
 # A transaction with a script runs on the leader, by one path for all commands.
 SCRIPTED = (b"GET", b"GETEX", b"COPY", b"COMMAND", b"EVALSHA")
 WORDS_MAX, BYTES_MAX = 30_000, 20 << 20  # of all repetitions
@@ -106,6 +107,8 @@ def run_three_ways(node, keys, kind, words, prepare):
         if way == "alone" or prepare:
             restore_keys(node, keys, words)
         replies = [None]
+        pathlib.Path(f"/proc/{node.process.pid}/clear_refs").write_text("5")  # resets the peak
+        before = peak_mega(node)
         # A client whose reply exceeds its limit is disconnected.
         with node.client() as client, contextlib.suppress(OSError):
             client.socket.sendall(b"".join(Redis.encode(*each) for each in commands))
@@ -116,12 +119,8 @@ def run_three_ways(node, keys, kind, words, prepare):
                 words[0], replies[0])
         wait_until(lambda: node.has_ended() or serves(node), "the node serves or has ended")
         assert node.is_running(), f"{words[0].decode()} {way} ended the node: {node.last_line()}"
-        assert peak_mega(node) <= RESIDENT_MEGA_MAX, (words[0], way, peak_mega(node))
-
-
-def peak_mega(node):
-    status = pathlib.Path(f"/proc/{node.process.pid}/status").read_text()
-    return int(re.search(r"VmHWM:\s+(\d+)", status)[1]) >> 10
+        assert peak_mega(node) <= min(RESIDENT_MEGA_MAX, before + GROWTH_MEGA_MAX), (
+            words[0], way, before, peak_mega(node))
 
 
 def serves(node):

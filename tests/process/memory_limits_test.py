@@ -1,6 +1,9 @@
 """A command that would return or copy gigabytes gets an error, and every replica survives it.
 expensive_commands_test.py tries the whole command table."""
 
+import pathlib
+import re
+
 from backups import ask, create_keyspace, wait_for_backups
 from harness import Cluster, RedisError, wait_until
 
@@ -8,6 +11,11 @@ MEGA = 1 << 20
 # A node counts half of its address space as available, so this gives it 2 GiB.
 CAPPED = ["sh", "-c", 'ulimit -v 4194304 && exec "$@"', "sh"]
 SHARDED = 16
+
+
+def peak_mega(node):
+    status = pathlib.Path(f"/proc/{node.process.pid}/status").read_text()
+    return int(re.search(r"VmHWM:\s+(\d+)", status)[1]) >> 10
 
 
 def outcome(node, database, *commands):

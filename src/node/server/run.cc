@@ -345,6 +345,9 @@ node::Options node_options(const RunOptions& options, Secrets secrets, const Mem
   if (!settings.lease_reads) {
     out.store.lease_reads = store::LeaseReads::never;
   }
+  out.store.replica.has_free_memory = [limit = memory.bytes](std::size_t bytes) {
+    return allocated_bytes() + bytes <= limit;
+  };
   out.state.cache_bytes = sizes.cache_bytes;
   out.tables = settings.tables;
   out.store.scrub_bytes_per_second =
@@ -458,6 +461,7 @@ MemoryLimit prepare_process() {
   ignore_harmless_signals();
   MemoryLimit memory = find_memory_limit();
   exit_when_out_of_memory(memory);
+  conserve_address_space();
   return memory;
 }
 

@@ -5,6 +5,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <optional>
 
 namespace ostraka::replica {
@@ -15,6 +16,9 @@ struct Options {
   // Higher: longer bursts are absorbed, and more memory is held while the log or the engine is
   // slow.
   std::size_t proposal_bytes_max = 120U << 20;
+  // Whether the node can allocate this many more bytes. Large requests fail with busy otherwise.
+  // Called on any reactor. Empty: it always can.
+  std::function<bool(std::size_t)> has_free_memory = {};
   // Size of one request; larger requests fail with too_large. The entry must fit in a peer frame
   // (peer::TransportOptions::frame_bytes_max), or no follower could ever receive it. Clients may
   // send commands of 96 MiB, and the encoding of each operation adds to that.

@@ -113,7 +113,14 @@ base::Status ProposalQueue::add_commands(model::SessionId session, model::Serial
 }
 
 bool ProposalQueue::has_room(std::size_t size) const {
-  return bytes() + size <= std::min(env_.options.proposal_bytes_max, share_.allowance());
+  // The entry, the log's batch, the write buffer, the engine's batch and the memtable each hold a
+  // copy. With a change stream some hold two, but not all at the same time.
+  constexpr std::size_t kCopies = 6;
+  constexpr std::size_t kLargeBytes = std::size_t{8} << 20;
+  const Options& options = env_.options;
+  return bytes() + size <= std::min(options.proposal_bytes_max, share_.allowance()) &&
+         (size < kLargeBytes || !options.has_free_memory ||
+          options.has_free_memory(kCopies * (bytes() + size)));
 }
 
 // An entry that fits in no frame to a member would block that member forever.
