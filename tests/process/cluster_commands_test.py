@@ -95,11 +95,36 @@ def check_pause(cluster):
         check_held_write(admin, third, lambda: admin.call("CLIENT", "UNPAUSE"))
 
 
+def check_select_of_new_keyspace(cluster):
+    """The late node reads SELECT together with the log entries that create the keyspace."""
+    leader = cluster.wait_for_leader()
+    late = next(node for node in cluster.nodes if node is not leader)
+
+    def create(database):
+        wanted = {"name": f"new{database}", "database": database, "shards": 1, "replicas": 1}
+        return (leader.post("/admin/keyspace/create", wanted)[0] == 200 or
+                any(each["name"] == wanted["name"] for each in leader.listed("keyspaces")))
+    for database in (20, 21, 22):
+        with late.client() as client:
+            wait_until(lambda: "out of range" in str(client.pipeline([("SELECT", 99)])[0]),
+                       "the node knows the databases")
+            client.select(0)
+            late.pause()
+            try:
+                wait_until(lambda n=database: create(n), "the keyspace is created")
+                client.socket.sendall(client.encode("SELECT", database))
+            finally:
+                late.resume()
+            reply = client.read()
+            assert reply == "OK" or str(reply).startswith("TRYAGAIN"), reply
+
+
 def main():
     with Cluster(3) as cluster:
         cluster.start_all()
         cluster.wait_for_leader()
         backups.wait_for_backups(cluster)
+        check_select_of_new_keyspace(cluster)
         check_kill(cluster)
         check_pause(cluster)
         check_config(cluster)

@@ -35,6 +35,9 @@ class ClusterLink {
   virtual void store_parameters(Parameters changes,
                                 std::move_only_function<void(base::Status)> on_done) = 0;
 
+  // Reports whether this node now knows every keyspace that was created before the call.
+  virtual void learn_databases(std::move_only_function<void(bool)> on_done) = 0;
+
   // Whether the cluster has no other node, and this node no other address.
   [[nodiscard]] virtual bool is_alone() const = 0;
   // Runs a valid CLIENT KILL, PAUSE or UNPAUSE at the other addresses of all nodes. For an address

@@ -7,6 +7,7 @@
 #include "codec/command/result_value.h"
 #include "codec/resp/resp_number.h"
 #include "gateway/resp/pubsub/keyspace_notifications.h"
+#include "routing/router/shard_client.h"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
@@ -70,6 +71,10 @@ class ClusterCommands::Address final : public gateway::resp::ClusterLink {
   void store_parameters(Parameters changes,
                         std::move_only_function<void(base::Status)> on_done) override {
     all_.tasks_.spawn(all_.store(std::move(changes), /*overwrites=*/true), std::move(on_done));
+  }
+
+  void learn_databases(std::move_only_function<void(bool)> on_done) override {
+    all_.tasks_.spawn(all_.learn_databases(), std::move(on_done));
   }
 
   gateway::resp::Server& server;
@@ -226,6 +231,24 @@ port::Task<base::Status> ClusterCommands::store(Parameters changes, bool overwri
   out.u64(version);
   static_cast<void>(co_await calls_.call_all(std::move(request), deadline));
   co_return {};
+}
+
+port::Task<bool> ClusterCommands::learn_databases() {
+  codec::CommandBuilder command;
+  command.add({.code = codec::OpCode::key_version,
+               .keyspace = model::kDirectoryKeyspace,
+               .key = codec::kDirectoryHead});
+  const router::ShardClient client(*node_.parts.router());
+  const auto results = co_await client.read(command.take(), node_.now() + kParametersWaitMax);
+  codec::ResultValue head;
+  if (!results.has_value() || !codec::ResultReader(*results).next(head).value_or(false)) {
+    co_return false;
+  }
+  co_await port::delay(base::Duration());  // the local replica may be on the stack
+  const auto version = static_cast<std::uint64_t>(head.integer);
+  co_await await_directory(version);
+  node_.parts.agent->refresh_routes();
+  co_return directory_version_ >= version;
 }
 
 port::Task<> ClusterCommands::await_directory(std::uint64_t version) {

@@ -65,6 +65,7 @@ class ClusterCommands {
   // Without `overwrites`, a parameter that is already stored keeps its value.
   port::Task<base::Status> store(gateway::resp::Parameters changes, bool overwrites);
   port::Task<std::optional<std::uint64_t>> serve(std::string request);
+  port::Task<bool> learn_databases();
   port::Task<> await_directory(std::uint64_t version);
 
   NodeContext& node_;

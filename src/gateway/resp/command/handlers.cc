@@ -135,6 +135,8 @@ constexpr void add_local(Table& table) {
   table.local(CommandId::quit, answer_quit);
   table.local(CommandId::reset, answer_reset);
   table.local(CommandId::select, answer_select);
+  table.job(CommandId::select, run_select);
+  table.job_unless(CommandId::select, is_select_local);
   table.local(CommandId::command, answer_command);
   table.local(CommandId::command_count, answer_command_count);
   table.local(CommandId::command_docs, answer_command_docs);

@@ -23,7 +23,7 @@ bool may_use_other_databases(CommandId id) {
 // Conservative: may return true for a command that no shard executed.
 bool was_done_by_shard(const Slot& slot) {
   return slot.done && (!slot.command.empty() || slot.id == CommandId::exec ||
-                       handler_of(slot.id).job != nullptr);
+                       (handler_of(slot.id).job != nullptr && slot.id != CommandId::select));
 }
 
 // Whether the command may overtake a read. An earlier WATCH is only stricter, and reads in other

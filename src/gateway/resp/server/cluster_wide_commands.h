@@ -1,4 +1,4 @@
-// The administrative commands that cover the whole cluster (cluster_link.h).
+// The commands that cover or ask the whole cluster (cluster_link.h).
 //
 // Threads: the server's reactor.
 #pragma once
@@ -20,6 +20,11 @@ inline constexpr std::string_view kNotBesideScripts =
 [[nodiscard]] bool spans_cluster(const ServerContext& server, CommandId id, Arguments args);
 // Runs such a command for EXEC, and returns its encoded reply.
 port::Task<std::string> answer_across_cluster(JobContext* job, CommandId id, Arguments args);
+
+// Before SELECT reports a database as unknown, it asks the cluster. Otherwise the commands that are
+// pipelined after it would run in the previous database, although the new one exists.
+[[nodiscard]] bool is_select_local(const ServerContext& server, Arguments args);
+JobTask<> run_select(JobContext* job, Arguments args);
 
 // client_control_commands.cc: CLIENT KILL, PAUSE and UNPAUSE.
 [[nodiscard]] bool is_client_control_local(const ServerContext& server, Arguments args);
