@@ -1,6 +1,10 @@
-"""A read of a stream returns all that was asked for, or an error without effect."""
+"""A read of a stream returns all that was asked for, or an error without effect. A copy
+of a stream has all of its pending entries."""
 
-from backups import ask, create_keyspace, running
+import os
+
+from backups import ask, at, create, create_keyspace, restore, running
+from program import begin, end
 
 ENTRIES = 12_000
 SHARDED = 16
@@ -41,10 +45,43 @@ def check_many_bytes(node):
     assert len(entries) == 5
 
 
+def state_of(node, database, key):
+    info, groups, pending, entries = ask(
+        node, database, ("XINFO", "STREAM", key), ("XINFO", "GROUPS", key),
+        ("XPENDING", key, "g", "-", "+", 99), ("XRANGE", key, "-", "+"))
+    return info, groups, [(id, owner, times) for id, owner, _, times in pending], entries
+
+
+def check_absent_pending_entries(node, folder):
+    """A stream above 1 MB is loaded in parts, and a smaller one with RESTORE."""
+    removals = {"trimmed": [("XTRIM", "MAXLEN", 6)], "emptied": [("XTRIM", "MAXLEN", 0)],
+                "deleted": [("XTRIM", "MAXLEN", 8), ("XDEL", 5, 9)]}
+    states = {}
+    for name, commands in removals.items():
+        for size in (1, 300_000):
+            key = f"{name}{size}"
+            ask(node, 1, *(("XADD", key, n, "f", os.urandom(size)) for n in range(1, 10)),
+                ("XGROUP", "CREATE", key, "g", 0), (*READ, "STREAMS", key, ">"),
+                ("XACK", key, "g", 2, 7), *((word, key, *rest) for word, *rest in commands))
+            states[key] = state_of(node, 1, key)
+            assert len(states[key][2]) == 7
+            [payload] = ask(node, 1, ("DUMP", key))
+            ask(node, SHARDED, ("RESTORE", key, 0, payload))
+            assert state_of(node, SHARDED, key) == states[key], key
+    end(begin("export", f"{folder}/dump.rdb", "--db", 1, *at(node)))
+    end(create(f"{folder}/backup", node, "--rate-mb", 0))
+    for load in (lambda: begin("import", f"{folder}/dump.rdb", *at(node)),
+                 lambda: restore(f"{folder}/backup", node, "--db", 1)):
+        ask(node, 1, ("FLUSHDB",))
+        end(load())
+        assert [key for key in states if state_of(node, 1, key) != states[key]] == []
+
+
 def main():
     with running(1) as cluster:
         create_keyspace(cluster, "ranges", SHARDED, "--partition", "range", "--split-at", "m",
                         "--replicas", 1)
+        check_absent_pending_entries(cluster.nodes[0], cluster.folder)
         check_many_entries(cluster.nodes[0])
         check_many_bytes(cluster.nodes[0])
     print("ok")

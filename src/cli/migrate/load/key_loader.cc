@@ -14,6 +14,7 @@
 #include <algorithm>
 #include <array>
 #include <limits>
+#include <set>
 #include <span>
 #include <utility>
 
@@ -101,6 +102,44 @@ bool repeats_key_too_often(const rdb::FileItem& piece) {
          counter.rows > kUnchunkedKeyBytesMax / piece.key.size();
 }
 
+// The IDs of a stream's pending entries that were trimmed or deleted. Groups are stored after the
+// entries, so the value is read twice; that keeps only the pending IDs in memory.
+class AbsentPendingIds final : public rdb::Visitor {
+ public:
+  static std::vector<codec::StreamId> in(const rdb::FileItem& stream) {
+    AbsentPendingIds finder;
+    finder.read(stream);
+    if (!finder.ids_.empty()) {
+      finder.read(stream);
+    }
+    finder.ids_.erase(codec::StreamId());  // no entry can have had it
+    return {finder.ids_.begin(), finder.ids_.end()};
+  }
+
+ private:
+  void read(const rdb::FileItem& stream) {
+    base::Reader in(stream.value);
+    static_cast<void>(rdb::read_value(stream.form, in, std::numeric_limits<std::size_t>::max(),
+                                      *this, stream.dialect));
+  }
+  void on_item(std::string /*item*/) override {}
+  void on_expiry(std::int64_t /*ms*/) override {}
+  void on_entry(rdb::StreamEntry entry) override { ids_.erase(entry.id); }
+  void on_stream(rdb::StreamState state) override {
+    if (std::exchange(has_read_groups_, true)) {
+      return;
+    }
+    for (const rdb::StreamGroup& group : state.groups) {
+      for (const rdb::PendingEntry& entry : group.pending) {
+        ids_.insert(entry.id);
+      }
+    }
+  }
+
+  std::set<codec::StreamId> ids_;
+  bool has_read_groups_ = false;
+};
+
 // The requests for one key keep their order.
 std::vector<LoadRequest> sorted_by_slot(std::vector<LoadRequest> requests) {
   std::vector<std::pair<std::uint16_t, std::size_t>> order;
@@ -127,7 +166,9 @@ class KeyLoader::Pieces final : public rdb::Visitor {
         piece_(piece),
         type_(type),
         rows_max_(std::max<std::size_t>(
-            kChunkKeyBytes / std::max(piece.key.size(), codec::kShortKeyBytes), 1)) {}
+            kChunkKeyBytes / std::max(piece.key.size(), codec::kShortKeyBytes), 1)),
+        absent_(type == codec::DataType::stream ? AbsentPendingIds::in(piece)
+                                                : std::vector<codec::StreamId>()) {}
 
   void on_item(std::string item) override {
     if (type_ == codec::DataType::string) {
@@ -172,40 +213,20 @@ class KeyLoader::Pieces final : public rdb::Visitor {
   }
 
   void on_entry(rdb::StreamEntry entry) override {
-    const std::string id = codec::text_of(entry.id);
-    std::vector<std::string_view> words = {"XADD", piece_.key, id};
-    words.insert(words.end(), entry.fields.begin(), entry.fields.end());
-    std::size_t bytes = 0;
-    for (const std::string_view word : words) {
-      bytes += word.size();
+    while (placed_ < absent_.size() && absent_[placed_] < entry.id) {
+      add_placeholder();
     }
-    if (words.size() > kChunkItems || bytes > kChunkBytes) {  // too large for a script
-      finish();
-      push_arguments(words, "ERR The ID specified in XADD is equal or smaller");
-      items_ +=
-          std::ranges::max(words, {}, &std::string_view::size).size() > client::kArgumentBytesMax
-              ? 0U
-              : 1U;
-      finish();
-      return;
-    }
-    words_.push_back(std::to_string(words.size() - 2));
-    words_.insert(words_.end(), words.begin() + 2, words.end());
-    ++entries_;
-    bytes_ += bytes;
-    if (is_full()) {
-      flush();
-    }
+    leading_ = leading_.value_or(placed_);
+    add_entry(entry);
   }
 
   void on_stream(rdb::StreamState state) override {
-    finish();
-    // One XSETID refuses a last ID below the highest deleted ID.
-    push({"XSETID", piece_.key, codec::text_of(std::max(state.last, state.removed)), "ENTRIESADDED",
-          std::to_string(state.added), "MAXDELETEDID", codec::text_of(state.removed)});
-    if (state.last < state.removed) {
-      push({"XSETID", piece_.key, codec::text_of(state.last)});
+    while (placed_ < absent_.size()) {
+      add_placeholder();
     }
+    finish();
+    set_ids(absent_.empty() ? state.last : std::max(state.last, absent_.back()), state.removed,
+            std::max(state.added, items_));
     for (const rdb::StreamGroup& group : state.groups) {
       push({"XGROUP", "CREATE", piece_.key, group.name, codec::text_of(group.last), "ENTRIESREAD",
             std::to_string(group.read)},
@@ -218,6 +239,10 @@ class KeyLoader::Pieces final : public rdb::Visitor {
               codec::text_of(entry.id), "TIME", std::to_string(entry.delivered_ms), "RETRYCOUNT",
               std::to_string(entry.times), "FORCE", "JUSTID"});
       }
+    }
+    if (!absent_.empty()) {
+      remove_placeholders();
+      set_ids(state.last, state.removed, state.added);
     }
   }
 
@@ -249,6 +274,60 @@ class KeyLoader::Pieces final : public rdb::Visitor {
   [[nodiscard]] const base::Status& status() const { return status_; }
 
  private:
+  void add_entry(const rdb::StreamEntry& entry) {
+    const std::string id = codec::text_of(entry.id);
+    std::vector<std::string_view> words = {"XADD", piece_.key, id};
+    words.insert(words.end(), entry.fields.begin(), entry.fields.end());
+    std::size_t bytes = 0;
+    for (const std::string_view word : words) {
+      bytes += word.size();
+    }
+    if (words.size() > kChunkItems || bytes > kChunkBytes) {  // too large for a script
+      finish();
+      push_arguments(words, "ERR The ID specified in XADD is equal or smaller");
+      items_ +=
+          std::ranges::max(words, {}, &std::string_view::size).size() > client::kArgumentBytesMax
+              ? 0U
+              : 1U;
+      finish();
+      return;
+    }
+    words_.push_back(std::to_string(words.size() - 2));
+    words_.insert(words_.end(), words.begin() + 2, words.end());
+    ++entries_;
+    bytes_ += bytes;
+    if (is_full()) {
+      flush();
+    }
+  }
+
+  // Only an existing entry can become pending, so an absent one is added until its group has it.
+  void add_placeholder() { add_entry({.id = absent_[placed_++], .fields = {"", ""}}); }
+
+  // Those before the first entry are trimmed, because XDEL raises the highest deleted ID.
+  void remove_placeholders() {
+    const std::size_t leading = leading_.value_or(absent_.size());
+    finish();
+    for (std::size_t i = leading; i < absent_.size(); ++i) {
+      push({"XDEL", piece_.key, codec::text_of(absent_[i])});
+    }
+    finish();
+    for (std::size_t left = leading; left > 0;) {
+      left -= std::min({left, kChunkItems, rows_max_});
+      push({"XTRIM", piece_.key, "MAXLEN", std::to_string(items_ - absent_.size() + left)});
+    }
+    finish();
+  }
+
+  // One XSETID refuses a last ID below the highest deleted ID.
+  void set_ids(codec::StreamId last, codec::StreamId removed, std::uint64_t added) {
+    push({"XSETID", piece_.key, codec::text_of(std::max(last, removed)), "ENTRIESADDED",
+          std::to_string(added), "MAXDELETEDID", codec::text_of(removed)});
+    if (last < removed) {
+      push({"XSETID", piece_.key, codec::text_of(last)});
+    }
+  }
+
   [[nodiscard]] bool is_full() const {
     return words_.size() >= std::min(kChunkItems, rows_max_) || bytes_ >= kChunkBytes;
   }
@@ -284,7 +363,10 @@ class KeyLoader::Pieces final : public rdb::Visitor {
   KeyLoader& loader_;
   const rdb::FileItem& piece_;
   codec::DataType type_;
-  std::size_t rows_max_;  // of one command
+  std::size_t rows_max_;                 // of one command
+  std::vector<codec::StreamId> absent_;  // pending entries that the stream lacks, sorted
+  std::size_t placed_ = 0;               // how many of them have a placeholder
+  std::optional<std::size_t> leading_;   // how many of them precede the first entry
   std::vector<std::string> words_;
   std::size_t bytes_ = 0;
   std::uint64_t items_ = 0;     // items sent before the current chunk

@@ -13,54 +13,11 @@
 
 #include <algorithm>
 #include <functional>
-#include <limits>
-#include <map>
 #include <span>
 #include <utility>
 
 namespace ostraka::migrate {
 namespace {
-
-// Counts the pending entries of a stream whose message was trimmed or deleted. Groups are stored
-// after the entries, so the value is read twice; that keeps only the pending ids in memory.
-class OrphanedPending final : public rdb::Visitor {
- public:
-  static std::uint64_t in(const rdb::FileItem& stream) {
-    OrphanedPending counter;
-    counter.read(stream);
-    if (!counter.groups_by_id_.empty()) {
-      counter.read(stream);
-    }
-    std::uint64_t count = 0;
-    for (const auto& [id, groups] : counter.groups_by_id_) {
-      count += groups;
-    }
-    return count;
-  }
-
- private:
-  void read(const rdb::FileItem& stream) {
-    base::Reader in(stream.value);
-    static_cast<void>(rdb::read_value(stream.form, in, std::numeric_limits<std::size_t>::max(),
-                                      *this, stream.dialect));
-  }
-  void on_item(std::string /*item*/) override {}
-  void on_expiry(std::int64_t /*ms*/) override {}
-  void on_entry(rdb::StreamEntry entry) override { groups_by_id_.erase(entry.id); }
-  void on_stream(rdb::StreamState state) override {
-    if (std::exchange(has_read_groups_, true)) {
-      return;
-    }
-    for (const rdb::StreamGroup& group : state.groups) {
-      for (const rdb::PendingEntry& entry : group.pending) {
-        ++groups_by_id_[entry.id];
-      }
-    }
-  }
-
-  std::map<codec::StreamId, std::uint64_t> groups_by_id_;
-  bool has_read_groups_ = false;
-};
 
 // Redis ignores what follows the end of an RDB file. 'redis-cli --rdb -' leaves the delimiter of a
 // diskless transfer there.
@@ -96,12 +53,6 @@ class Surveyor {
       survey_.omissions.push_back(fmt::format(
           "the auxiliary data of modules (such as index definitions) is not imported: {}",
           fmt::join(modules_, ", ")));
-    }
-    if (orphans_ > 0) {
-      survey_.omissions.push_back(
-          fmt::format("{} pending entries of consumer groups are not imported, because their "
-                      "messages were trimmed or deleted (first in the stream '{}')",
-                      orphans_, console::printable(first_with_orphans_)));
     }
     return std::move(survey_);
   }
@@ -155,13 +106,6 @@ class Surveyor {
     if (!has_expired(item)) {
       survey_.live_databases.insert(*database);
     }
-    if (rdb::type_of(item.form, item.dialect) == codec::DataType::stream) {
-      const std::uint64_t orphans = OrphanedPending::in(item);
-      if (orphans_ == 0 && orphans > 0) {
-        first_with_orphans_ = item.key.substr(0, 64);
-      }
-      orphans_ += orphans;
-    }
     return {};
   }
 
@@ -200,8 +144,6 @@ class Surveyor {
   console::Progress progress_;
   Survey survey_;
   std::set<std::string> modules_;
-  std::uint64_t orphans_ = 0;
-  std::string first_with_orphans_;
 };
 
 }  // namespace

@@ -6,6 +6,7 @@
 #include "gateway/resp/types/stream/stream_arguments.h"
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
 namespace ostraka::gateway::resp {
@@ -127,6 +128,82 @@ void plan_group(const EncodeContext& context, base::ByteView key, const rdb::Str
   }
 }
 
+// Sorted.
+std::vector<StreamId> absent_pending_ids(const std::vector<rdb::StreamEntry>& entries,
+                                         const rdb::StreamState& state) {
+  std::set<StreamId> ids;
+  for (const rdb::StreamGroup& group : state.groups) {
+    for (const rdb::PendingEntry& entry : group.pending) {
+      ids.insert(entry.id);
+    }
+  }
+  ids.erase(StreamId());  // no entry can have had it
+  for (const rdb::StreamEntry& entry : entries) {
+    ids.erase(entry.id);
+  }
+  return {ids.begin(), ids.end()};
+}
+
+struct StreamRebuilder {
+  void add(const rdb::StreamEntry& entry, std::uint32_t flags) const {
+    std::string fields;
+    for (const std::string& word : entry.fields) {
+      codec::append_item(fields, word);
+    }
+    const std::string id = codec::encode_stream_id(entry.id);
+    plan.add({.code = OpCode::stream_add,
+              .keyspace = keyspace,
+              .flags = flags,
+              .key = key,
+              .key2 = id,
+              .value = fields});
+  }
+
+  void add_placeholder(StreamId id, std::uint32_t flags) const {
+    add({.id = id, .fields = {"", ""}}, flags);
+  }
+
+  // Those before the first entry are trimmed, because a deletion raises the highest deleted ID.
+  void remove_placeholders(const std::vector<StreamId>& ids,
+                           const std::vector<rdb::StreamEntry>& entries) const {
+    constexpr std::size_t kTrimmedAtOnce = 100'000;
+    std::string deleted;
+    std::size_t trimmed = 0;
+    for (const StreamId id : ids) {
+      if (entries.empty() || id < entries.front().id) {
+        ++trimmed;
+      } else {
+        codec::append_stream_id(deleted, id);
+      }
+    }
+    if (!deleted.empty()) {
+      plan.add({.code = OpCode::stream_remove, .keyspace = keyspace, .key = key, .value = deleted});
+    }
+    while (trimmed > 0) {
+      trimmed -= std::min(trimmed, kTrimmedAtOnce);
+      plan.add({.code = OpCode::stream_trim,
+                .keyspace = keyspace,
+                .flags = codec::kStreamTrimLength,
+                .number = static_cast<std::int64_t>(entries.size() + trimmed),
+                .key = key});
+    }
+  }
+
+  void set_ids(StreamId last, StreamId removed, std::uint64_t added) const {
+    const std::string ids = codec::encode_stream_id(last) + codec::encode_stream_id(removed);
+    plan.add({.code = OpCode::stream_set_id,
+              .keyspace = keyspace,
+              .flags = codec::kStreamSetAdded,
+              .number = static_cast<std::int64_t>(added),
+              .key = key,
+              .key2 = ids});
+  }
+
+  model::KeyspaceId keyspace;
+  base::ByteView key;
+  Plan& plan;
+};
+
 }  // namespace
 
 std::optional<std::string> dump_stream(ResultReader& results) {
@@ -147,43 +224,39 @@ std::optional<std::string> dump_stream(ResultReader& results) {
   return in.ok() ? std::optional(rdb::write_stream(entries, state)) : std::nullopt;
 }
 
+// Only an existing entry can become pending. So a pending entry that was trimmed or deleted is
+// added as a placeholder, and removed again once its group has it.
 void plan_stream(const EncodeContext& context, base::ByteView key,
                  const std::vector<rdb::StreamEntry>& entries, const rdb::StreamState& state,
                  Plan& plan) {
-  std::string fields;
+  const std::vector<StreamId> absent = absent_pending_ids(entries, state);
+  const StreamRebuilder rebuilder{.keyspace = context.keyspace, .key = key, .plan = plan};
+  auto next_absent = absent.begin();
   for (const rdb::StreamEntry& entry : entries) {
-    fields.clear();
-    for (const std::string& word : entry.fields) {
-      codec::append_item(fields, word);
+    for (; next_absent != absent.end() && *next_absent < entry.id; ++next_absent) {
+      rebuilder.add_placeholder(*next_absent, 0);
     }
-    const std::string id = codec::encode_stream_id(entry.id);
-    plan.add({.code = OpCode::stream_add,
-              .keyspace = context.keyspace,
-              .key = key,
-              .key2 = id,
-              .value = fields});
+    rebuilder.add(entry, 0);
   }
-  if (entries.empty()) {  // an empty stream is created by adding an entry and trimming it
-    codec::append_item(fields, "");
-    codec::append_item(fields, "");
-    const std::string id = codec::encode_stream_id(std::max(state.last, StreamId{.number = 1}));
-    plan.add({.code = OpCode::stream_add,
-              .keyspace = context.keyspace,
-              .flags = codec::kStreamTrimLength,
-              .key = key,
-              .key2 = id,
-              .value = fields});
+  for (; next_absent != absent.end(); ++next_absent) {
+    rebuilder.add_placeholder(*next_absent, 0);
   }
-  const std::string ids =
-      codec::encode_stream_id(state.last) + codec::encode_stream_id(state.removed);
-  plan.add({.code = OpCode::stream_set_id,
-            .keyspace = context.keyspace,
-            .flags = codec::kStreamSetAdded,
-            .number = static_cast<std::int64_t>(state.added),
-            .key = key,
-            .key2 = ids});
+  if (!absent.empty()) {
+    rebuilder.set_ids(std::max(state.last, absent.back()), state.removed,
+                      std::max<std::uint64_t>(state.added, entries.size() + absent.size()));
+  } else {
+    if (entries.empty()) {  // an empty stream is created by adding an entry and trimming it
+      rebuilder.add_placeholder(std::max(state.last, StreamId{.number = 1}),
+                                codec::kStreamTrimLength);
+    }
+    rebuilder.set_ids(state.last, state.removed, state.added);
+  }
   for (const rdb::StreamGroup& group : state.groups) {
     plan_group(context, key, group, plan);
+  }
+  if (!absent.empty()) {
+    rebuilder.remove_placeholders(absent, entries);
+    rebuilder.set_ids(state.last, state.removed, state.added);
   }
 }
 
