@@ -22,7 +22,7 @@ _ostraka() {
     'scan') words='--any --cacert --cert --consistency --db --endpoint --from --help --key --lease --limit --password --password-file --plan --raw --renew --reverse --tls --to --user --values --wait-timeout' ;;
     'txn') words='--at --cacert --cert --db --endpoint --help --key --locking --password --password-file --readonly --snapshot --tls --user' ;;
     'changes') words='--cacert --cert --endpoint --format --from --help --initial --key --keyed --lease --password --password-file --tls --until-now --user --wait-timeout' ;;
-    'import') words='--all-endpoints --cacert --cert --db --endpoint --etcd-max-request-bytes --finish --follow --help --key --keyspace --no-users --one-node --password --password-file --replace --skip-member-ttls --skip-module-values --source-cacert --source-cert --source-key --spool --tls --user --users' ;;
+    'import') words='--all-endpoints --cacert --cert --db --endpoint --etcd-max-request-bytes --finish --follow --help --key --key-by-key --keyspace --no-users --one-node --password --password-file --replace --skip-hash-check --skip-member-ttls --skip-module-values --source-cacert --source-cert --source-key --spool --tls --user --users' ;;
     'export') words='--cacert --cert --db --endpoint --force --format --help --key --lease --parallel --password --password-file --target --tls --user --wait-timeout' ;;
     'keyspace') words='--help alter create drop list replace show top' ;;
     'keyspace list') words='--cacert --cert --endpoint --help --json --key --password --password-file --tls --user' ;;
@@ -110,14 +110,9 @@ _ostraka() {
     'debug') words='--help bundle' ;;
     'debug bundle') words='--cacert --cert --endpoint --help --json --key --output --password --password-file --tls --user' ;;
     'bench') words='--age --backlog --balance --cacert --cert --check-writes --clients --cluster --command --compare --consistency --db --distribution --duration --etcd --help --json --key --keys --load --password --password-file --pipeline --random-values --rate --read-ratio --redis --seed --staleness --tls --user --value-size --wait-aof --warmup --watch-prefix --watchers --weights --ycsb --zookeeper' ;;
-    'lab') words='--help export list run serve show' ;;
-    'lab list') words='--help' ;;
-    'lab show') words='--help' ;;
-    'lab run') words='--animated --do --help --out --scenario --seed --set' ;;
-    'lab serve') words='--help --http' ;;
-    'lab export') words='--help --site' ;;
-    'sim') words='--add --engine --from --help --jobs --json --list --lose --mutant --mutants --nodes --placement --plant --plant-each --reactors --replicas --runs --scenario --seconds --seed --shards --to --trace --zipf --zones' ;;
-    'check') words='--help --json --level --max-staleness-ms --model' ;;
+    'lab') words='--help' ;;
+    'sim') words='--help' ;;
+    'check') words='--help' ;;
     'member') words='--help add list promote remove' ;;
     'member list') words='--cacert --cert --endpoint --help --json --key --password --password-file --tls --user' ;;
     'member add') words='--address --cacert --cert --endpoint --help --json --key --name --password --password-file --peer --tls --user' ;;

@@ -139,7 +139,7 @@ def check_redis_tools(node, folder):
     end(begin("export", f"{folder}/dump.rdb", "--db", 0, *at(node)), 0, "dump.rdb: 1 keys")
     source = f"redis://127.0.0.1:{node.redis}"
     end(begin("import", source, *at(node)), FAILED, "has no Redis form")
-    end(begin("import", source, "--db", 1, *at(node)), 0, "imported: 1 keys")
+    end(begin("import", source, "--db", 1, "--key-by-key", *at(node)), 0, "imported: 1 keys")
 
 
 def check_new_keyspace_is_closed(node, folder):

@@ -112,9 +112,12 @@ def check_damaged_files(node, gateway, file):
     whole, damaged = pathlib.Path(file).read_bytes(), pathlib.Path(f"{file}.damaged")
     for content, reason in ((whole.replace(b"again", b"AGAIN"), "checksum does not match"),
                             (whole[:20_000], "truncated"), (b"", "meta page"),
-                            (bytes(100) + whole[100:], "meta page")):
+                            (bytes(100) + whole[100:], "meta page"),
+                            (whole[:-32], "--skip-hash-check")):
         damaged.write_bytes(content)
         end(begin("import", damaged, "--keyspace", "etcd", *at(node)), USAGE, reason)
+    end(begin("import", damaged, "--skip-hash-check", *at(node)), FAILED,
+        "OSTRAKA_ETCD_ROOT_PASSWORD")
     end(begin("import", file, "--follow", *at(node)), USAGE, "requires a running etcd")
     end(begin("import", file, "--no-users", "--etcd-max-request-bytes", 1024, *at(node)), FAILED,
         "nothing was imported")

@@ -132,7 +132,7 @@ def check_tools(redis_port: int, http_port: int, authority: Authority, app: Cert
 
 def check_import(tls_port: int, plain_port: int, authority: Authority, app: Certificate) -> None:
     """From a source with TLS into a cluster without; here the cluster is its own source."""
-    source = ["import", f"rediss://127.0.0.1:{tls_port}", "--replace"]
+    source = ["import", f"rediss://127.0.0.1:{tls_port}", "--replace", "--key-by-key"]
     target = ["--endpoint", f"127.0.0.1:{plain_port}"]
     files = ["--source-cacert", str(authority.cert), "--source-cert", str(app.cert),
              "--source-key", str(app.key)]

@@ -283,8 +283,9 @@ def source_that_takes_no_replica(ours, endpoint):
         redis.ask("ACL", "SETUSER", "default", "-psync", "-sync")
         words = ("import", f"redis://{server.endpoint}", "--endpoint", endpoint)
         assert "cannot be followed" in run(*words, "--follow", code=1)
+        assert "add --key-by-key" in run(*words, code=1)
         assert ours.ask("DBSIZE").content == 0
-        assert "read one by one" in run(*words)
+        assert "read one by one" in run(*words, "--key-by-key")
     assert sample_dumps.plain(ours.ask("MGET", *many)) == many
     ours.ask("DEL", *many)
     sample_dumps.assert_filled(ours)

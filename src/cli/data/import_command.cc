@@ -64,6 +64,9 @@ class ImportCommand final : public Command {
         "After the initial load, keep replicating writes from the running source until Ctrl-C");
     app->add_flag("--one-node", takes_one_node_,
                   "Import only the named server of a Redis Cluster instead of all masters");
+    app->add_flag(
+        "--key-by-key", allows_key_by_key_,
+        "Read a Redis that accepts no replica without a snapshot; stop its writers first");
     app->add_flag("--skip-module-values", skips_module_values_,
                   "Import a Redis source without the keys whose values belong to a module");
     app->add_flag("--skip-member-ttls", skips_member_ttls_,
@@ -76,8 +79,8 @@ class ImportCommand final : public Command {
         "Temporary directory with space for the dump of a running Redis (default: TMPDIR or /tmp)");
     app->footer(
         "The whole source is validated before anything is written. A running Redis provides a\n"
-        "consistent snapshot if this user may replicate from it; otherwise its keys are read one\n"
-        "by one. The source password can also be set in OSTRAKA_SOURCE_PASSWORD.\n"
+        "consistent snapshot if this user may replicate from it; otherwise the import needs\n"
+        "--key-by-key. The source password can also be set in OSTRAKA_SOURCE_PASSWORD.\n"
         "With --follow, only the source expires keys until the command ends. Keep the\n"
         "source running until then: its replication offset proves that no write is missing.\n"
         "An etcd is copied with its revisions and leases. The keyspace refuses clients until the\n"
@@ -155,6 +158,8 @@ class ImportCommand final : public Command {
     app.add_option("--etcd-max-request-bytes", etcd_.request_bytes_max,
                    "The nodes' limit, which each key of an etcd source must fit (default: 1572864)")
         ->check(CLI::Range(1024, 16 << 20));
+    app.add_flag("--skip-hash-check", etcd_.skips_hash_check,
+                 "Accept an etcd file without a checksum, such as a copy of member/snap/db");
     app.add_flag_function(
         "--users,!--no-users", [this](std::int64_t count) { etcd_.copies_users = count > 0; },
         "Whether to copy etcd's users, roles and authentication setting (default: yes for a "
@@ -354,8 +359,9 @@ class ImportCommand final : public Command {
       print_error(fmt::format("{} belongs to a Redis Cluster: importing its {} masters",
                               seed_.address, topology_.servers.size()));
     }
-    OSTRAKA_ASSIGN(
-        parts_, migrate::fetch_dumps(topology_.servers, spool_, follows_ ? &following_ : nullptr));
+    OSTRAKA_ASSIGN(parts_,
+                   migrate::fetch_dumps(topology_.servers, spool_, follows_ ? &following_ : nullptr,
+                                        allows_key_by_key_));
     return {};
   }
 
@@ -502,6 +508,7 @@ class ImportCommand final : public Command {
   LoadEndpoints endpoints_;
   migrate::TargetDatabases databases_;
   bool takes_one_node_ = false;
+  bool allows_key_by_key_ = false;
   bool replaces_ = false;
   bool skips_module_values_ = false;
   bool skips_member_ttls_ = false;

@@ -109,10 +109,12 @@ int import_snapshot(const EtcdImportOptions& options, RedisFlags& cluster) {
                             console::printable(options.source), snapshot.error().context));
     return kExitUsage;
   }
-  if (!snapshot->has_checksum()) {
+  if (!snapshot->has_checksum() && !options.skips_hash_check) {
     print_error(
-        "warning: the file has no checksum, so damaged values cannot be detected; a copy of "
-        "member/snap/db also lacks the writes that are only in etcd's log");
+        "the file has no checksum, so damaged values cannot be detected, and a copy of "
+        "member/snap/db lacks the writes that are only in etcd's log; nothing was imported. Use a "
+        "file from 'etcdctl snapshot save', or accept this with --skip-hash-check");
+    return kExitUsage;
   }
   return import_into_cluster(cluster, options, [&](EtcdImportTarget& target) {
     return copy_snapshot(*snapshot, options.copies_users.value_or(true), target);

@@ -18,6 +18,7 @@ struct EtcdImportOptions {
   std::string keyspace;  // empty: the default etcd keyspace
   std::size_t request_bytes_max = std::size_t{3} << 19;
   bool follows = false;
+  bool skips_hash_check = false;  // accepts a file that has no checksum
   // The default is false only for a single copy of a running etcd, because released scripts create
   // the users after it.
   std::optional<bool> copies_users;
