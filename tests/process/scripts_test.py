@@ -10,6 +10,7 @@ import sys
 import threading
 import time
 
+from backups import create_keyspace
 from harness import HANG_SECONDS, Cluster, wait_until
 from redis_py import connect, redis
 from redis.lock import Lock
@@ -158,6 +159,27 @@ def check_endless(cluster):
     leader.set("endless", 1)
 
 
+def check_function_names(cluster):
+    """A function in a sharded database runs as a cross-shard script."""
+    create_keyspace(cluster, "sharded", 16, "--shards", 2)
+    library = ("#!lua name=counting\nredis.register_function('addOne', "
+               "function(keys) return redis.call('INCR', keys[1]) end)")
+    with cluster.nodes[0].client() as client:
+        client.insist("FUNCTION", "LOAD", "REPLACE", library)
+        client.select(16)
+        counts = [client.insist("FCALL", name, 1, "n") for name in ("addOne", "ADDONE", "addone")]
+        assert counts == sorted(set(counts)), counts
+        assert "Function not found" in str(client.pipeline([("FCALL", "add", 1, "n")])[0])
+
+        def in_transaction():
+            replies = client.pipeline([("OSTRAKA.BEGIN", "CONNECTION"), ("FCALL", "add", 1, "n"),
+                                       ("FCALL", "ADDONE", 1, "n"), ("OSTRAKA.COMMIT",)])
+            assert not str(replies[-1]).startswith("ERR"), replies
+            return replies[-1] == "OK" and replies
+        _, missing, count, _ = wait_until(in_transaction, "the transaction commits")
+        assert "Function not found" in str(missing) and count > counts[-1], (missing, count)
+
+
 def main():
     with Cluster(3) as cluster:
         cluster.start_all()
@@ -167,6 +189,7 @@ def main():
         digest = check_loaded(cluster)
         check_counted(cluster)
         check_endless(cluster)
+        check_function_names(cluster)
         workers = [Worker(cluster, i) for i in range(WORKERS)]
         for worker in workers:
             worker.start()

@@ -167,7 +167,7 @@ std::string ScriptClient::find_function(const ScriptStep& step, Library& library
   begin_asking();
   registered = step.text;
   std::optional<std::string> name = find_row(function_key(registered));
-  if (!name && !is_waiting_ && !state_.is_cross_shard()) {
+  if (!name && !is_waiting_) {
     name = find_in_any_case(registered);
   }
   const std::optional<std::string> row = name ? find_row(library_key(*name)) : std::nullopt;

@@ -2,6 +2,7 @@
 
 #include "codec/command/result_value.h"
 #include "codec/command/scan_flags.h"
+#include "model/shard.h"
 #include "routing/txn/buffer/keyspace_scan.h"
 #include "routing/txn/buffer/keyspace_swap.h"
 
@@ -36,7 +37,9 @@ bool allows_keyspace_operation(const TxnBuffer& buffer, const codec::Operation& 
   const bool scans =
       operation.code == OpCode::count || operation.code == OpCode::random_key ||
       (operation.code == OpCode::scan && (operation.flags & codec::kScanWithValues) == 0);
-  return scans && (txn_options.snapshot != nullptr || txn_options.may_lock_shards);
+  // FCALL searches the function names. They are not sharded, so a range check covers them.
+  return scans && (txn_options.snapshot != nullptr || txn_options.may_lock_shards ||
+                   operation.keyspace == model::kFunctionKeyspace);
 }
 
 }  // namespace
