@@ -23,8 +23,7 @@ Words = list[bytes]
 
 PROTOCOLS = (2, 2, 3, 3)
 WRITER = len(PROTOCOLS)  # the client that writes keys; it never subscribes
-# Excludes the empty name, which * matches here but not in Redis.
-CHANNELS = [b"a", b"ab", b"b", b"a*", b"\x00\xff"]
+CHANNELS = [b"a", b"ab", b"b", b"a*", b"\x00\xff", b""]
 PATTERNS = [b"*", b"a*", b"?", b"[^a]*", b"a\\*", b"a", b""]
 KEYS = [b"k1", b"k2", b"other"]
 STALE = b"__redis__:invalidate"

@@ -17,6 +17,11 @@ namespace {
 
 constexpr std::string_view kKeyEvents = "notify-keyspace-events";
 
+// In Redis, not even `*` matches the empty name.
+bool matches_channel(base::ByteView pattern, base::ByteView channel) {
+  return channel.empty() ? pattern.empty() : base::glob_matches(pattern, channel);
+}
+
 // The text after the '@' of a keyspace notification channel; empty for any other channel.
 base::ByteView database_part_of(const codec::PublishedMessage& message) {
   for (const std::string_view prefix : {"__keyspace@", "__keyevent@"}) {
@@ -146,7 +151,7 @@ std::uint64_t Channels::deliver_to(const codec::PublishedMessage& message, const
   }
   if (message.kind == ChannelKind::channel) {
     for (const auto& [pattern, channel] : of(ChannelKind::pattern)) {
-      if (base::glob_matches(pattern, message.channel)) {
+      if (matches_channel(pattern, message.channel)) {
         ChannelMessage form(ChannelKind::pattern, pattern, message);
         give(channel, form, /*by_pattern=*/true);
       }
@@ -286,7 +291,7 @@ std::uint64_t Channels::receivers(ChannelKind kind, base::ByteView channel) cons
   std::uint64_t count = listeners(kind, channel);
   if (kind == ChannelKind::channel) {
     for (const auto& [pattern, there] : of(ChannelKind::pattern)) {
-      count += base::glob_matches(pattern, channel) ? there.here.size() + there.elsewhere : 0;
+      count += matches_channel(pattern, channel) ? there.here.size() + there.elsewhere : 0;
     }
   }
   return count;

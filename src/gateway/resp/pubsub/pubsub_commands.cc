@@ -163,7 +163,7 @@ void answer_pubsub_channels(LocalContext& context, Arguments args, RespWriter& r
   }
   std::vector<base::ByteView> names;
   context.server.channels.visit(kind_of_question(args[1]), [&](base::ByteView name) {
-    if (args.size() == 2 || base::glob_matches(args[2], name)) {
+    if (args.size() == 2 || (name.empty() ? args[2].empty() : base::glob_matches(args[2], name))) {
       names.push_back(name);
     }
   });
