@@ -15,7 +15,6 @@ WITHOUT_DATA = ("connection", "server", "cluster", "pubsub")
 TESTS_OF_GROUPS = {"stream": "streams", "scripting": "scripts"}
 EXCUSED = {
     "lolwut": "reads nothing",
-    "object|idletime": "always 0",
     "wait": "always 0 without replicas",
     "script|kill": "needs a script that runs: tests/process/scripts_test.py",
     "function|kill": "the same",

@@ -120,6 +120,9 @@ class Pair:
         if name == b"object|freq" and redis.raw.startswith(b"-ERR An LFU maxmemory policy"):
             refusal = b"-ERR OBJECT FREQ is not supported"  # object-idletime
             return "equal" if ours.raw.startswith(refusal) else "different"
+        if name == b"object|idletime" and redis.kind == ":":
+            refusal = b"-ERR OBJECT IDLETIME is not supported"  # object-idletime
+            return "equal" if ours.raw.startswith(refusal) else "different"
         if name == b"hello" and {ours.kind, redis.kind} == {"%"}:
             return "equal"
         if name in deviations.TOLERANCE and ours.kind == redis.kind == ":":

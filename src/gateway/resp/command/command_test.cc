@@ -283,7 +283,9 @@ TEST_F(Commands, ObjectsAreDescribedByTheirValues) {
         {"SET a 12x", kOk},
         {"OBJECT ENCODING a", "$6\r\nembstr\r\n"},
         {"OBJECT REFCOUNT a", ":1\r\n"},
-        {"OBJECT IDLETIME a", ":0\r\n"},
+        {"OBJECT IDLETIME a",
+         "-ERR OBJECT IDLETIME is not supported, because access times are not replicated: to "
+         "remove unused keys, set maxmemory and the policy allkeys-lru\r\n"},
         {"OBJECT ENCODING x", kNil},
         {"OBJECT FREQ x", kNil},
         {"OBJECT FREQ a",

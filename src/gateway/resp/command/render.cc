@@ -186,7 +186,9 @@ bool write_of_presence(Render render, const ResultValue& value, RespWriter& repl
   } else if (!present) {
     reply.null();
   } else if (render == Render::idle_time) {
-    reply.integer(0);
+    reply.error(
+        "ERR OBJECT IDLETIME is not supported, because access times are not replicated: to remove "
+        "unused keys, set maxmemory and the policy allkeys-lru");
   } else {
     reply.error(
         "ERR OBJECT FREQ is not supported, because access counts are not replicated: 'ostraka "
