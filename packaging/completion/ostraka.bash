@@ -110,9 +110,14 @@ _ostraka() {
     'debug') words='--help bundle' ;;
     'debug bundle') words='--cacert --cert --endpoint --help --json --key --output --password --password-file --tls --user' ;;
     'bench') words='--age --backlog --balance --cacert --cert --check-writes --clients --cluster --command --compare --consistency --db --distribution --duration --etcd --help --json --key --keys --load --password --password-file --pipeline --random-values --rate --read-ratio --redis --seed --staleness --tls --user --value-size --wait-aof --warmup --watch-prefix --watchers --weights --ycsb --zookeeper' ;;
-    'lab') words='--help' ;;
-    'sim') words='--help' ;;
-    'check') words='--help' ;;
+    'lab') words='--help export list run serve show' ;;
+    'lab list') words='--help' ;;
+    'lab show') words='--help' ;;
+    'lab run') words='--animated --do --help --out --scenario --seed --set' ;;
+    'lab serve') words='--help --http' ;;
+    'lab export') words='--help --site' ;;
+    'sim') words='--add --engine --from --help --jobs --json --list --lose --mutant --mutants --nodes --placement --plant --plant-each --reactors --replicas --runs --scenario --seconds --seed --shards --to --trace --zipf --zones' ;;
+    'check') words='--help --json --level --max-staleness-ms --model' ;;
     'member') words='--help add list promote remove' ;;
     'member list') words='--cacert --cert --endpoint --help --json --key --password --password-file --tls --user' ;;
     'member add') words='--address --cacert --cert --endpoint --help --json --key --name --password --password-file --peer --tls --user' ;;
