@@ -31,6 +31,15 @@ base::Result<codec::Access> access_in_record(base::ByteView record) {
   return codec::access_of(directory);
 }
 
+base::Result<std::map<std::string, std::string>> parameters_in_record(base::ByteView record) {
+  model::Directory directory;
+  if (!record.empty()) {
+    OSTRAKA_TRY(codec::decode_directory_record(codec::directory_key(model::SettingsId()), record,
+                                               directory));
+  }
+  return std::move(directory.settings.parameters);
+}
+
 std::unexpected<base::Error> users_failure(const base::Error& error) {
   return base::fail(
       error.code,
@@ -56,6 +65,7 @@ base::Status RestoredClients::read(kv::Dump& meta_shard,
   if (options_.restores_users.value_or(options_.request.is_for_all())) {
     OSTRAKA_TRY(read_users(meta_shard, options_.restores_users.value_or(!version.empty())));
   }
+  OSTRAKA_TRY(options_.request.is_for_all() ? read_parameters(meta_shard) : base::Status());
   return version.empty() || !options_.new_name.empty() ? base::Status()
                                                        : read_groups(meta_shard, plan);
 }
@@ -100,6 +110,25 @@ base::Status RestoredClients::read_users(kv::Dump& meta_shard, bool is_wanted) {
   return {};
 }
 
+base::Status RestoredClients::read_parameters(kv::Dump& meta_shard) {
+  OSTRAKA_ASSIGN(const auto records, meta_shard.strings(model::kDirectoryKeyspace,
+                                                        codec::directory_key(model::SettingsId())));
+  OSTRAKA_ASSIGN(parameters_, parameters_in_record(records.empty() ? "" : records.front()));
+  if (parameters_.empty()) {
+    return {};
+  }
+  const auto record = client_.call({kBackupCommand, "SETTINGS"});
+  if (!record.has_value() && record.error().context.starts_with("ERR syntax error")) {
+    return base::fail(base::ErrorCode::unsupported,
+                      "the backup has settings of CONFIG SET, which a target below cluster version "
+                      "7 cannot store: upgrade the target");
+  }
+  OSTRAKA_TRY(record);
+  OSTRAKA_ASSIGN(const auto there, parameters_in_record(record->text));
+  std::erase_if(parameters_, [&there](const auto& each) { return there.contains(each.first); });
+  return {};
+}
+
 base::Status RestoredClients::read_groups(kv::Dump& meta_shard,
                                           std::span<const backup::RestoredDatabase> plan) {
   std::map<std::string, std::string> streams;  // by the key of their groups in the backup
@@ -131,6 +160,16 @@ base::Status RestoredClients::read_groups(kv::Dump& meta_shard,
 }
 
 base::Status RestoredClients::write() {
+  for (const auto& [name, value] : parameters_) {
+    if (const auto reply = client_.call({"CONFIG", "SET", name, value}); !reply.has_value()) {
+      return base::fail(reply.error().code,
+                        fmt::format("the setting {} cannot be restored (a value that the target "
+                                    "already has is kept): {}",
+                                    console::printable(name), reply.error().context));
+    }
+    fmt::print("setting {} is restored: '{}'\n", console::printable(name),
+               console::printable(value));
+  }
   for (const Group& group : groups_) {
     OSTRAKA_TRY(write_group(group));
   }

@@ -1,6 +1,6 @@
-// Restores what applications need besides their data: the cluster's users, and the consumer groups
-// of change streams. Users and groups that the target already has stay as they are, so every step
-// is idempotent.
+// Restores what applications need besides their data: the cluster's users, the parameters of CONFIG
+// SET, and the consumer groups of change streams. Those that the target already has stay as they
+// are, so every step is idempotent.
 //
 // Threads: one. Errors: those of the client and of the backup's files.
 #pragma once
@@ -11,6 +11,7 @@
 #include "storage/backup/restore_plan.h"
 #include "storage/kv/dump.h"
 
+#include <map>
 #include <span>
 #include <string>
 #include <vector>
@@ -37,6 +38,7 @@ class RestoredClients {
   };
 
   [[nodiscard]] base::Status read_users(kv::Dump& meta_shard, bool is_wanted);
+  [[nodiscard]] base::Status read_parameters(kv::Dump& meta_shard);
   [[nodiscard]] base::Status read_groups(kv::Dump& meta_shard,
                                          std::span<const backup::RestoredDatabase> plan);
   [[nodiscard]] base::Status write_user(const std::string& name, const std::string& rules);
@@ -44,7 +46,8 @@ class RestoredClients {
 
   BackupClient& client_;
   const RestoreOptions& options_;
-  codec::Access access_;  // with the users that the target lacks
+  codec::Access access_;                           // with the users that the target lacks
+  std::map<std::string, std::string> parameters_;  // likewise
   std::vector<Group> groups_;
 };
 

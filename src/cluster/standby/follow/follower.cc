@@ -9,6 +9,7 @@
 #include "cluster/standby/follow/keyspace_plan.h"
 #include "cluster/standby/follow/part_copier.h"
 #include "cluster/standby/follow/puller.h"
+#include "cluster/standby/follow/settings_plan.h"
 #include "cluster/standby/follow/staging.h"
 #include "cluster/standby/parts.h"
 #include "cluster/standby/shards/fence_round.h"
@@ -463,7 +464,9 @@ void Follower::Impl::keep_pulling() {
       .wants_settings =
           [this] {
             return dependencies_.cluster_version() >= model::kClusterVersionCompleteStandby;
-          }};
+          },
+      .wants_parameters =
+          [this] { return dependencies_.cluster_version() >= kClusterVersionStandbyParameters; }};
   applier_.set_puller(std::make_unique<Puller>(dependencies_.executor, dependencies_.link,
                                                progress(), std::move(listener),
                                                on_reached_ == nullptr ? 0 : awaited_));

@@ -132,16 +132,22 @@ port::Task<> Puller::keep_pulling() {
     request_.wanted =
         is_hurried_ || wanted_ > finished() ? std::max<codec::Timestamp>(wanted_, 1) : 0;
     request_.known_below = progress_.source_next_keyspace;
-    request_.known_settings = sent_at >= asks_settings_from_ && listener_.wants_settings()
-                                  ? std::optional(settings_version_)
-                                  : std::nullopt;
+    const bool asks_settings = sent_at >= asks_settings_from_ && listener_.wants_settings();
+    request_.wants_parameters =
+        asks_settings && sent_at >= asks_parameters_from_ && listener_.wants_parameters();
+    const bool lacks_parameters =
+        request_.wants_parameters && settings_.has_value() && !settings_->parameters.has_value();
+    request_.known_settings =
+        asks_settings ? std::optional(lacks_parameters ? 0 : settings_version_) : std::nullopt;
     std::string request = encode(DataRequest{.pair = progress_.pair, .body = request_});
     const base::Result<std::string> reply =
         co_await link::call_link(&link_, std::move(request), sent_at + kDataCallDeadline);
 
     if (!reply.has_value() && reply.error().code == base::ErrorCode::format_unknown &&
         request_.known_settings.has_value()) {
-      asks_settings_from_ = executor_.now() + kUpgradeProbeInterval;  // the primary is older
+      // The primary is older.
+      (request_.wants_parameters ? asks_parameters_from_ : asks_settings_from_) =
+          executor_.now() + kUpgradeProbeInterval;
     } else if (const base::Status taken = take_reply(reply, sent_at); !taken.has_value()) {
       pause_ = next_retry_pause(pause_);
       listener_.on_error(taken.error());

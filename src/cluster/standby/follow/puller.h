@@ -55,6 +55,7 @@ class Puller {
     std::function<void(Catalog catalog, std::string holdup, std::size_t bytes)> on_reply;
     std::function<void(const base::Error&)> on_error;
     std::function<bool()> wants_settings = [] { return false; };  // and consumer groups
+    std::function<bool()> wants_parameters = [] { return false; };
   };
 
   // Pulls pulled_parts(progress) after Progress::applied; without parts, one catalog. It starts
@@ -106,7 +107,8 @@ class Puller {
   std::optional<SourceGroups> groups_;
   std::optional<ClientSettings> settings_;
   std::uint64_t settings_version_ = 0;
-  base::Instant asks_settings_from_;  // an older primary has refused them before
+  base::Instant asks_settings_from_;    // an older primary has refused them before
+  base::Instant asks_parameters_from_;  // likewise
   std::deque<Segment> queue_;
   std::size_t queued_bytes_ = 0;
   std::size_t queued_changes_ = 0;

@@ -14,6 +14,8 @@
 namespace ostraka::standby {
 namespace {
 
+using Parameters = std::map<std::string, std::string>;
+
 struct SettingDigests {
   std::set<std::uint64_t> before = {};
   std::set<std::uint64_t> after = {};
@@ -26,6 +28,29 @@ std::uint64_t user_digest(const std::string& name, const std::string& rules) {
 std::uint64_t limit_digest(std::uint32_t database, model::CacheLimit limit) {
   return base::hash64(
       fmt::format("limit {} {} {}", database, limit.bytes, static_cast<int>(limit.policy)));
+}
+
+std::uint64_t parameter_digest(const std::string& name, const std::string& value) {
+  return base::hash64(fmt::format("parameter {} {}", name, value));
+}
+
+// No command removes a parameter. Setting it to the primary's value makes it follow again.
+void plan_parameters(const ClientSettings& settings, SettingDigests& digests, Parameters& own) {
+  const auto is_copy = [&digests](const auto& parameter) {
+    return digests.before.contains(parameter_digest(parameter.first, parameter.second));
+  };
+  for (const auto& [name, value] : settings.parameters.value_or(Parameters())) {
+    const auto there = own.find(name);
+    if (there == own.end() || there->second == value || is_copy(*there)) {
+      own[name] = value;
+      digests.after.insert(parameter_digest(name, value));
+    }
+  }
+  for (const auto& parameter : own) {
+    if (is_copy(parameter)) {
+      digests.after.insert(parameter_digest(parameter.first, parameter.second));
+    }
+  }
 }
 
 base::Status plan_users(const model::Directory& directory, const ClientSettings& settings,
@@ -73,6 +98,11 @@ base::Status plan_settings(const model::Directory& directory, const Progress& pr
   SettingDigests digests{.before = {copied.begin(), copied.end()}};
   digests.before.insert(settings.copied.begin(), settings.copied.end());
   OSTRAKA_TRY(plan_users(directory, settings, digests, change));
+  model::SettingsRecord own = directory.settings;
+  plan_parameters(settings, digests, own.parameters);
+  if (own != directory.settings) {
+    change.put(own);
+  }
   constexpr model::CacheLimit kNoLimit;
   for (const auto& [database, id] : local_caches(progress, catalog)) {
     const model::CacheRecord record = model::cache_record_of(directory, id);

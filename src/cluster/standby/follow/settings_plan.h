@@ -1,6 +1,6 @@
-// Merges the primary's users and size limits into a standby's directory.
+// Merges the primary's users, size limits and parameters into a standby's directory.
 //
-// The standby remembers a digest of each user and limit that it has copied. An item that still has
+// The standby remembers a digest of each item that it has copied. An item that still has
 // such a digest follows the primary. Any other item was set on the standby, and stays. The digests
 // of the primary count too: after a change of roles, they identify the originals of its copies.
 //
@@ -11,11 +11,15 @@
 #include "cluster/directory/directory_access.h"
 #include "cluster/standby/progress.h"
 #include "cluster/standby/source/messages.h"
+#include "model/cluster_version.h"
 
 #include <cstdint>
 #include <vector>
 
 namespace ostraka::standby {
+
+// A standby copies the parameters that CONFIG SET has stored.
+inline constexpr model::ClusterVersion kClusterVersionStandbyParameters{7};
 
 // Adds to `change`, and updates `copied`. Requires Catalog::settings, and a part for each keyspace
 // of the catalog. Errors: those of codec::access_of().

@@ -24,7 +24,8 @@ enum class DataKind : std::uint8_t {
   begin_copy = 2,
   copy = 3,
   confirm = 4,
-  pull_all = 5
+  pull_all = 5,
+  pull_with_parameters = 6
 };
 
 void timestamp_layout(wire::Io& io, codec::Timestamp& m) {
@@ -79,9 +80,10 @@ void body_layout(wire::Io& io, ConfirmRequest& m) {
 // The first four kinds are in the order of the variant.
 DataKind data_kind_of(const DataRequest& request) {
   const auto* const pull = std::get_if<PullRequest>(&request.body);
-  return pull != nullptr && pull->known_settings.has_value()
-             ? DataKind::pull_all
-             : static_cast<DataKind>(request.body.index() + 1);
+  if (pull == nullptr || !pull->known_settings.has_value()) {
+    return static_cast<DataKind>(request.body.index() + 1);
+  }
+  return pull->wants_parameters ? DataKind::pull_with_parameters : DataKind::pull_all;
 }
 
 void data_request_layout(wire::Io& io, DataRequest& m) {
@@ -89,11 +91,15 @@ void data_request_layout(wire::Io& io, DataRequest& m) {
   io.u8(kind);
   io.format(kDataFormat);
   pair_id_layout(io, m.pair);
-  if (kind == DataKind::pull || kind == DataKind::pull_all) {
+  if (kind == DataKind::pull || kind == DataKind::pull_all ||
+      kind == DataKind::pull_with_parameters) {
     auto& pull = io.alternative<PullRequest>(m.body);
     body_layout(io, pull);
-    if (kind == DataKind::pull_all) {
+    if (kind != DataKind::pull) {
       io.varint(io.present(pull.known_settings));
+    }
+    if (io.is_decoding()) {
+      pull.wants_parameters = kind == DataKind::pull_with_parameters;
     }
   } else if (kind == DataKind::begin_copy) {
     body_layout(io, io.alternative<BeginCopyRequest>(m.body));
@@ -184,6 +190,9 @@ void client_settings_layout(wire::Io& io, ClientSettings& m) {
   });
   io.list(m.limits, wire::kU32, cache_limit_layout);
   io.list(m.copied, wire::kU64);
+  if (io.has_more(m.parameters.has_value())) {  // the settings end the reply
+    io.list(io.present(m.parameters), wire::kBytes, wire::kBytes);
+  }
 }
 
 void source_group_id_layout(wire::Io& io, GroupId& m) {

@@ -34,6 +34,7 @@ struct PullRequest {
   // If it is set, the reply also has the consumer groups, and the ClientSettings unless the
   // primary's directory still has this version. An older primary answers with format_unknown.
   std::optional<std::uint64_t> known_settings = {};
+  bool wants_parameters = false;  // needs `known_settings`; likewise unknown to an older primary
   friend bool operator==(const PullRequest&, const PullRequest&) = default;
 };
 
@@ -95,6 +96,8 @@ struct ClientSettings {
   std::map<std::string, std::uint64_t, std::less<>> generations = {};  // likewise
   std::map<std::uint32_t, model::CacheLimit> limits = {};              // by database
   std::vector<std::uint64_t> copied = {};  // the primary's RoleState::copied
+  // As in model::SettingsRecord. Only for a request with `wants_parameters`.
+  std::optional<std::map<std::string, std::string>> parameters = {};
 
   friend bool operator==(const ClientSettings&, const ClientSettings&) = default;
 };

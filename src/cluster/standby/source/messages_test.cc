@@ -151,6 +151,11 @@ TEST(StandbyExtensionsTest, SurviveARoundTripAndAreAbsentUnlessUsed) {
                             .limits = {{17, {.bytes = 9}}},
                             .copied = {4}};
   EXPECT_EQ(decode_pull_reply(encode(reply)), reply);
+  reply.catalog.settings->parameters.emplace()["timeout"] = "9";
+  EXPECT_EQ(decode_pull_reply(encode(reply)), reply);
+  const DataRequest newer{.pair = {.id = 1},
+                          .body = PullRequest{.known_settings = 7, .wants_parameters = true}};
+  EXPECT_EQ(decode_data_request(encode(newer)), newer);
 
   const Progress progress{.retired = {{.local = database, .applied = 6}}, .excluded = {"archive"}};
   EXPECT_EQ(decode_progress(encode(progress)), progress);

@@ -259,6 +259,9 @@ class Pull {
       reply_.directory_version = now.version;
       if (request_.known_settings != now.version) {
         OSTRAKA_ASSIGN(reply_.catalog.settings, client_settings_of(directory));
+        if (request_.wants_parameters) {
+          reply_.catalog.settings->parameters = directory.settings.parameters;
+        }
       }
     }
     return {};
