@@ -1,12 +1,15 @@
 """What clients find in a cluster that has taken over, as a standby or through a restore."""
 
+import json
 import sys
 import tempfile
 
-from backups import ask, create, restore, running
-from harness import wait_until
-from program import end
-from standbys import follow, standby_order, wait_for_status
+from backups import ask, at, create, enable_changes, restore, running
+from harness import RedisError, wait_until
+from program import end, run
+from standbys import follow, standby_order, wait_for_status, wait_until_equal
+
+STREAM = "ostraka:changes:0"
 
 
 def setting(cluster, name):
@@ -37,21 +40,92 @@ def check_settings_follow(primary, standby):
     assert setting(standby, "latency-monitor-threshold") == b"900"
 
 
+def write(cluster, *values):
+    ask(cluster.nodes[0], 0, *[("SET", "k", value) for value in values])
+
+
+def values_in(entries):
+    return [fields[fields.index(b"new") + 1] for _, fields in entries]
+
+
+def read_after(cluster, cursor):
+    return ask(cluster.nodes[0], 0, ("XREAD", "BLOCK", 0, "STREAMS", STREAM, cursor))[0][0][1]
+
+
+def last_id(cluster):
+    return ask(cluster.nodes[0], 0, ("XRANGE", STREAM, "-", "+"))[0][-1][0]
+
+
+def assert_refused(cluster, cursor):
+    with cluster.nodes[0].client() as client:
+        for reply in client.pipeline([("XREAD", "STREAMS", STREAM, cursor),
+                                      ("XRANGE", STREAM, b"(" + cursor, "+"),
+                                      ("XGROUP", "CREATE", STREAM, "moved", cursor)]):
+            assert isinstance(reply, RedisError) and str(reply).startswith("CURSOREXPIRED"), reply
+
+
+def check_cursors_stay_with_their_cluster(primary, standby):
+    for _ in range(2):
+        write(primary, "before")
+        wait_until_equal(primary, standby, [0])
+        cursors = {each: last_id(each) for each in (primary, standby)}
+        switch_to(standby, primary)
+        write(standby, "after")
+        wait_until_equal(standby, primary, [0])
+        for own, other in ((primary, standby), (standby, primary)):
+            assert_refused(other, cursors[own])
+            assert_refused(other, last_id(own))
+            assert values_in(read_after(own, cursors[own])) == [b"after"]
+        primary, standby = standby, primary
+
+
+def check_own_ids(cluster):
+    """Every source of IDs gives those that the cluster accepts."""
+    node = cluster.nodes[0]
+    copied = run("changes", 0, "--initial", "--until-now", *at(node))
+    _, stream, groups = ask(node, 0, ("XGROUP", "CREATE", STREAM, "g", "$"),
+                            ("XINFO", "STREAM", STREAM), ("XINFO", "GROUPS", STREAM))
+    write(cluster, "own")
+    for cursor in (json.loads(copied.stdout.splitlines()[-1])["id"], groups[0][7],
+                   stream[stream.index(b"last-generated-id") + 1]):
+        assert values_in(read_after(cluster, cursor)) == [b"own"]
+    group = ("XREADGROUP", "GROUP", "g", "c", "STREAMS", STREAM)
+    new, again, acknowledged = ask(node, 0, (*group, ">"), (*group, 0),
+                                   ("XACK", STREAM, "g", last_id(cluster)))
+    assert new == again and values_in(new[0][1]) == [b"own"] and acknowledged == 1
+
+
+def check_promotion(primary, standby):
+    write(primary, "kept")
+    wait_until_equal(primary, standby, [0])
+    cursor = last_id(primary)
+    primary.nodes[0].kill()
+    standby_order(standby, "promote", "--yes")
+    assert_refused(standby, cursor)
+    check_own_ids(standby)
+
+
 def check_restore(source):
-    ask(source.nodes[0], 0, ("SET", "k", "saved"))
     with tempfile.TemporaryDirectory() as folder, running(1) as target:
         end(create(folder, source.nodes[0]))
         configure(target, "slowlog-max-len", 99)
         end(restore(folder, target.nodes[0]), 0, "setting notify-keyspace-events is restored")
         assert setting(target, "notify-keyspace-events") == b"xE"
         assert setting(target, "slowlog-max-len") == b"99"
+        write(source, "unsaved")
+        write(target, "restored")
+        assert_refused(target, last_id(source))
+        check_own_ids(target)
 
 
 def main():
     with running(1) as primary, running(1) as standby:
+        enable_changes(primary.nodes[0], "0")
         follow(standby, primary)
         check_settings_follow(primary, standby)
+        check_cursors_stay_with_their_cluster(primary, standby)
         check_restore(primary)
+        check_promotion(primary, standby)
     print("ok")
 
 

@@ -114,6 +114,7 @@ base::Status RestoredClients::read_parameters(kv::Dump& meta_shard) {
   OSTRAKA_ASSIGN(const auto records, meta_shard.strings(model::kDirectoryKeyspace,
                                                         codec::directory_key(model::SettingsId())));
   OSTRAKA_ASSIGN(parameters_, parameters_in_record(records.empty() ? "" : records.front()));
+  parameters_.erase(changes::kIdTagParameter);
   if (parameters_.empty()) {
     return {};
   }

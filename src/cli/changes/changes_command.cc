@@ -143,7 +143,7 @@ class ChangesCommand final : public Command {
   }
 
   // Returns the ID after which the changes continue.
-  base::Result<std::string> print_initial() {
+  base::Result<std::string> print_initial(const std::string& now) {
     OSTRAKA_ASSIGN(const std::uint32_t database, database_number());
     const auto wait = std::chrono::ceil<std::chrono::seconds>(
         std::chrono::duration<double>(std::min(wait_seconds_, kInitialWaitSecondsMax)));
@@ -153,6 +153,7 @@ class ChangesCommand final : public Command {
         .lease_ms = lease_ms_};
     Upserts* const upserts = upserts_.has_value() ? &*upserts_ : nullptr;
     return print_initial_keys(request, style_, upserts,
+                              parse_change_id(now).value_or(codec::StreamId()),
                               [this](const std::string& id) -> base::Status {
                                 OSTRAKA_TRY(call({"XREAD", "COUNT", "1", "STREAMS", stream_, id}));
                                 return {};
@@ -226,7 +227,7 @@ class ChangesCommand final : public Command {
     OSTRAKA_ASSIGN(const std::string now, open_stream());
     OSTRAKA_TRY(check_start(now));
     if (has_initial_) {
-      OSTRAKA_ASSIGN(from_, print_initial());
+      OSTRAKA_ASSIGN(from_, print_initial(now));
     }
     from_ = from_.empty() ? now : from_;
     const codec::StreamId end =

@@ -22,11 +22,13 @@ namespace {
 constexpr std::int64_t kRenewalsPerLease = 10;
 
 // The ID of a timestamp's last change, as in docs/formats/changes.md.
-codec::StreamId id_at_end_of(codec::Timestamp timestamp) {
+codec::StreamId id_at_end_of(codec::Timestamp timestamp, codec::StreamId issued) {
   constexpr std::uint64_t kRanksPerTimestamp = 1'000'000'000;
+  constexpr std::uint64_t kSequencesPerTag = 1'000'000'000'000;
+  const std::uint64_t tag = issued.number / kSequencesPerTag;
   const auto microseconds = static_cast<std::uint64_t>(timestamp % codec::kTimestampsPerMs);
   return {.ms = static_cast<std::uint64_t>(timestamp / codec::kTimestampsPerMs),
-          .number = ((microseconds + 1) * kRanksPerTimestamp) - 1};
+          .number = (tag * kSequencesPerTag) + ((microseconds + 1) * kRanksPerTimestamp) - 1};
 }
 
 // Renews a scan's lease while it exists, and then releases it. It has its own thread, because a
@@ -92,7 +94,7 @@ base::Status print_scanned_keys(ScanClient& client, const std::string& token, st
 }  // namespace
 
 base::Result<std::string> print_initial_keys(
-    const ScanRequest& request, const ChangeStyle& style, Upserts* upserts,
+    const ScanRequest& request, const ChangeStyle& style, Upserts* upserts, codec::StreamId issued,
     const std::function<base::Status(const std::string&)>& check_cursor) {
   ScanClient client(request.cluster);
   OSTRAKA_ASSIGN(const ScanPlan plan, client.plan(request.database, 1, request.lease_ms));
@@ -100,7 +102,7 @@ base::Result<std::string> print_initial_keys(
     return base::fail(base::ErrorCode::unsupported, "a leaderless keyspace has no change stream");
   }
   const ScanLeaseKeeper lease(request, plan.tokens.front());
-  const codec::StreamId end = id_at_end_of(*plan.timestamp);
+  const codec::StreamId end = id_at_end_of(*plan.timestamp, issued);
   std::string id = codec::text_of(end);
   OSTRAKA_TRY(check_cursor(id));
   const base::Status printed = print_scanned_keys(

@@ -5,6 +5,7 @@
 #include "gateway/resp/backup/backup_keys.h"
 #include "node/lifecycle/node_context.h"
 #include "port/task/wait.h"
+#include "routing/changes/id_tag.h"
 
 #include <string>
 
@@ -35,10 +36,15 @@ bool ClosedDatabases::is_whole_cluster() const {
 
 port::Task<base::Status> set_closed_databases(NodeContext* node,
                                               std::vector<std::uint32_t> numbers) {
+  const std::uint64_t seed = node->identity.cluster.value();
   cluster::DirectoryAccess::Edit edit =
-      [&numbers](cluster::ReadDirectory& now) -> base::Result<cluster::DirectoryChange> {
+      [&numbers, seed](cluster::ReadDirectory& now) -> base::Result<cluster::DirectoryChange> {
     cluster::DirectoryChange change;
     if (now.directory.settings.restoring != numbers) {
+      // The cluster that was backed up may still run, and issue IDs later than the restore.
+      if (!numbers.empty() && numbers.back() == gateway::resp::kWholeClusterIsClosed) {
+        changes::renew_id_tag(now.directory.settings, seed);
+      }
       now.directory.settings.restoring = numbers;
       change.put(now.directory.settings);
       change.set_frees_space();  // a restore that has filled the disks must be able to end

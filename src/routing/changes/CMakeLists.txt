@@ -13,6 +13,7 @@ ostraka_module(
     streams.cc
   HEADERS
     change_id.h
+    id_tag.h
     earlier_logs.h
     lineage_check.h
     merged_reader.h

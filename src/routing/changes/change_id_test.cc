@@ -21,6 +21,8 @@ TEST(ChangeId, TheClientsFormKeepsTheValueAndTheOrder) {
   codec::StreamId before;
   for (const ChangeId id : ascending) {
     EXPECT_EQ(from_stream_id(to_stream_id(id)), id);
+    EXPECT_EQ(from_stream_id(to_stream_id(id, kIdTagMax)), id);
+    EXPECT_EQ(tag_of(to_stream_id(id, kIdTagMax)), kIdTagMax);
     EXPECT_LT(before, to_stream_id(id));
     before = to_stream_id(id);
   }

@@ -56,7 +56,10 @@ struct Start {
 
 struct Event {
   ChangeId id;
-  codec::Change change;  // its views point into the batch
+  codec::Change change;      // its views point into the batch
+  std::uint32_t id_tag = 0;  // set by those who show the ID to a client
+
+  [[nodiscard]] codec::StreamId stream_id() const { return to_stream_id(id, id_tag); }
 };
 
 struct Batch {

@@ -90,7 +90,8 @@ base::Result<Keyspace> RoutedShards::keyspace(model::KeyspaceId id) {
   Keyspace found{.id = serving->keyspace,
                  .database = database->number,
                  .name = std::to_string(database->number),
-                 .origin = database->origin};
+                 .origin = database->origin,
+                 .id_tag = id_tag_in(router_.map().directory().settings.parameters)};
   if (const model::KeyspaceRecord* const record = router_.map().keyspace(found.id)) {
     seen_[found.id] = *database;
     found.name = record->name;

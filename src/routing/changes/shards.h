@@ -10,6 +10,7 @@
 #include "codec/changes/change_log.h"
 #include "codec/command/operation.h"
 #include "model/ids.h"
+#include "routing/changes/id_tag.h"
 
 #include <cstdint>
 #include <functional>
@@ -31,6 +32,7 @@ struct Keyspace {
   model::KeyspaceId origin = {};  // see model::origin_of(); none for databases 0 to 15
   // The closed keyspaces that held the database before, and may have its earlier changes.
   std::vector<model::KeyspaceId> predecessors = {};
+  std::uint32_t id_tag = 0;  // the cluster's
 };
 
 class Shards {

@@ -65,7 +65,7 @@ class KeyspacePlanner {
     if (role_.role != model::ClusterRole::standby || role_.pairing.pair != progress_.pair) {
       return base::fail(base::ErrorCode::stale_epoch, "this cluster's role has changed");
     }
-    if (drop()) {
+    if (tag_change_ids() || drop()) {
       return std::move(step_);
     }
     if (ends_drops) {
@@ -104,7 +104,20 @@ class KeyspacePlanner {
            dependencies_.cluster_version() >= model::kClusterVersionCompleteStandby;
   }
 
-  // Comes first, because a new keyspace may have the name of a dropped one.
+  // Precedes the first copy, so that the standby issues no ID that the primary could have issued.
+  bool tag_change_ids() {
+    model::SettingsRecord own = now_.directory.settings;
+    if (!catalog_.settings.has_value() ||
+        dependencies_.cluster_version() < kClusterVersionStandbyParameters ||
+        !plan_id_tag(*catalog_.settings, progress_.pair, own)) {
+      return false;
+    }
+    change_.put(own);
+    step_.command = cluster::change_command(now_, change_, model::kClusterVersionStandby);
+    return true;
+  }
+
+  // Comes before any creation, because a new keyspace may have the name of a dropped one.
   bool drop() {
     std::vector<model::KeyspaceId> dropped = progress_.discarded;
     std::erase_if(step_.parts, [&](const PartProgress& part) {

@@ -3,6 +3,7 @@
 #include "base/hash.h"
 #include "codec/cluster/access.h"
 #include "model/cache_lookup.h"
+#include "routing/changes/id_tag.h"
 
 #include <fmt/format.h>
 
@@ -41,7 +42,8 @@ void plan_parameters(const ClientSettings& settings, SettingDigests& digests, Pa
   };
   for (const auto& [name, value] : settings.parameters.value_or(Parameters())) {
     const auto there = own.find(name);
-    if (there == own.end() || there->second == value || is_copy(*there)) {
+    if (name != changes::kIdTagParameter &&
+        (there == own.end() || there->second == value || is_copy(*there))) {
       own[name] = value;
       digests.after.insert(parameter_digest(name, value));
     }
@@ -121,6 +123,16 @@ base::Status plan_settings(const model::Directory& directory, const Progress& pr
   }
   copied.assign(digests.after.begin(), digests.after.end());
   return {};
+}
+
+bool plan_id_tag(const ClientSettings& primary, PairId pair, model::SettingsRecord& own) {
+  // A primary that sends no parameters has no tag.
+  if (changes::id_tag_in(own.parameters) !=
+      changes::id_tag_in(primary.parameters.value_or(Parameters()))) {
+    return false;
+  }
+  changes::renew_id_tag(own, base::hash64(fmt::format("{} {}", pair.id, pair.term)));
+  return true;
 }
 
 }  // namespace ostraka::standby

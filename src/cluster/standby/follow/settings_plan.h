@@ -18,7 +18,7 @@
 
 namespace ostraka::standby {
 
-// A standby copies the parameters that CONFIG SET has stored.
+// A standby copies the parameters that CONFIG SET has stored, and tags its change IDs.
 inline constexpr model::ClusterVersion kClusterVersionStandbyParameters{7};
 
 // Adds to `change`, and updates `copied`. Requires Catalog::settings, and a part for each keyspace
@@ -27,5 +27,10 @@ inline constexpr model::ClusterVersion kClusterVersionStandbyParameters{7};
                                          const Progress& progress, const Catalog& catalog,
                                          std::vector<std::uint64_t>& copied,
                                          cluster::DirectoryChange& change);
+
+// Gives the standby a new tag for its change IDs (routing/changes/id_tag.h) if it has the
+// primary's. Requires kClusterVersionStandbyParameters. Returns whether it has changed `own`.
+[[nodiscard]] bool plan_id_tag(const ClientSettings& primary, PairId pair,
+                               model::SettingsRecord& own);
 
 }  // namespace ostraka::standby

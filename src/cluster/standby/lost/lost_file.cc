@@ -31,7 +31,8 @@ base::Result<std::string> name_lost_file(port::FileSystem& files, const std::str
 
 }  // namespace
 
-void LostFile::add(const std::string& keyspace, const changes::Event& event) {
+void LostFile::add(const std::string& keyspace, changes::Event event) {
+  event.id_tag = id_tag_;
   nlohmann::ordered_json line{{"keyspace", keyspace}};
   gateway::resp::add_change_fields(event, line);
   if (event.id == changes::ChangeId()) {

@@ -17,10 +17,10 @@ namespace ostraka::standby {
 
 class LostFile {
  public:
-  explicit LostFile(const Host& host) : host_(host) {}
+  LostFile(const Host& host, std::uint32_t id_tag) : host_(host), id_tag_(id_tag) {}
 
   // An event with the ID 0 is part of a keyspace's content, and its line has no ID.
-  void add(const std::string& keyspace, const changes::Event& event);
+  void add(const std::string& keyspace, changes::Event event);
   // Writes the added lines if they fill the buffer.
   port::Task<base::Status> flush_if_full();
   // Flushes, and names the file `stem`.jsonl, or else `stem`-2.jsonl and so on. Returns its path
@@ -33,6 +33,7 @@ class LostFile {
   port::Task<base::Status> flush();
 
   const Host& host_;
+  const std::uint32_t id_tag_;
   std::string lines_;
   std::uint64_t written_ = 0;
   std::uint64_t changes_ = 0;

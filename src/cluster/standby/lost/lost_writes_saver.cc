@@ -6,6 +6,7 @@
 #include "codec/standby/export_changes.h"
 #include "port/task/wait.h"
 #include "routing/changes/earlier_logs.h"
+#include "routing/changes/id_tag.h"
 #include "routing/changes/merged_reader.h"
 #include "routing/changes/routed_shards.h"
 #include "routing/router/shard_client.h"
@@ -246,7 +247,7 @@ port::Task<base::Result<LostWrites>> save_lost_writes(const Host* host, model::D
   OSTRAKA_CO_TRY(co_await add_earlier_logs(host, &logs));
   LostWrites lost{.node = host->self, .incomplete_because = why_incomplete(takeover, logs, names)};
 
-  LostFile file(*host);
+  LostFile file(*host, changes::id_tag_in(directory.settings.parameters));
   OSTRAKA_CO_TRY(co_await save_changes_after(host, takeover.timestamp, &logs, &names, &file));
   for (const model::KeyspaceId keyspace : missing) {
     OSTRAKA_CO_TRY(co_await save_whole_keyspace(host, keyspace, names.at(keyspace), &file));

@@ -170,6 +170,15 @@ ChangeResult<void> ChangeCommand::check_permissions() {
   return reject_if(refusal);
 }
 
+ChangeResult<void> ChangeCommand::check_tag(codec::StreamId id) const {
+  if (changes::tag_of(id).value_or(keyspace_.id_tag) == keyspace_.id_tag) {
+    return {};
+  }
+  return reject_read({base::ErrorCode::history_diverged,
+                      "the ID is from another cluster, or from before a restore; copy the database "
+                      "again, or start at a time in milliseconds"});
+}
+
 port::Task<ChangeResult<>> ChangeCommand::ask(codec::CommandBuilder command) {
   const bool is_write = !command.is_read_only();
   base::Result<std::string> results = co_await router::ShardClient(server_.router)
@@ -204,6 +213,9 @@ port::Task<ChangeResult<std::optional<Collected>>> ChangeCommand::collect_if_ret
   const base::Result<changes::Progress>& progress = *filled;
   std::optional<Collected> collected;
   if (progress.has_value()) {
+    for (changes::Event& event : batch_.events) {
+      event.id_tag = keyspace_.id_tag;
+    }
     collected = Collected{.batch = std::move(batch_),
                           .progress = *progress,
                           .position = *reader_->position(),

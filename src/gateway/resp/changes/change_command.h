@@ -83,6 +83,9 @@ class ChangeCommand final : public WaitingCommand {
   [[nodiscard]] base::Instant now() const { return server_.executor.now(); }
   [[nodiscard]] base::Duration call_deadline() const { return server_.options.call_deadline; }
 
+  // Refuses a position that another cluster has issued.
+  [[nodiscard]] ChangeResult<void> check_tag(codec::StreamId id) const;
+
   port::Task<ChangeResult<>> ask(codec::CommandBuilder command);
   // One query at a time.
   port::Task<ChangeResult<Collected>> collect(ChangeQuery query);

@@ -204,7 +204,7 @@ void write_change_entry(const changes::Event& event, codec::ResultWriter& out) {
   }
   fields.add_flag("last", event.id.ends_timestamp());
   out.array(2);
-  out.bytes(codec::text_of(changes::to_stream_id(event.id)));
+  out.bytes(codec::text_of(event.stream_id()));
   fields.write(out);
 }
 

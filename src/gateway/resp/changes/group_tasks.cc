@@ -83,8 +83,11 @@ port::Task<ChangeResult<>> manage_group(ChangeCommand* command) {
   if (sets_position && operation.value.empty()) {
     const ChangeQuery query{.start = changes::Start::now(), .limits = {.changes = 0}};
     OSTRAKA_CO_ASSIGN(const Collected end, co_await command->collect(query));
-    end_id = codec::encode_stream_id(changes::to_stream_id(end.position));
+    end_id =
+        codec::encode_stream_id(changes::to_stream_id(end.position, command->keyspace().id_tag));
     operation.value = end_id;
+  } else if (sets_position) {
+    OSTRAKA_CO_TRY(command->check_tag(codec::decode_stream_id(operation.value)));
   }
   operation.flags |= operation.code == OpCode::stream_group_create ? codec::kStreamMake : 0;
   OSTRAKA_CO_ASSIGN(const std::string applied,
@@ -112,7 +115,12 @@ port::Task<ChangeResult<>> list_change_groups(ChangeCommand* command) {
     out.bytes(group.name);
     out.integer(group.consumers);
     out.integer(group.pending);
-    out.bytes(codec::text_of(group.last_delivered));
+    // A copied position has no tag.
+    out.bytes(
+        codec::text_of(changes::tag_of(group.last_delivered).has_value()
+                           ? changes::to_stream_id(changes::from_stream_id(group.last_delivered),
+                                                   command->keyspace().id_tag)
+                           : group.last_delivered));
     out.nil();  // changes are not counted, so `entries-read` and `lag` are unknown
     out.nil();
   }
@@ -153,7 +161,7 @@ port::Task<ChangeResult<>> deliver_new(ChangeCommand* command, ChangeRead read) 
     std::vector<StreamId> ids;
     ids.reserve(events.size());
     for (const changes::Event& event : events) {
-      ids.push_back(changes::to_stream_id(event.id));
+      ids.push_back(event.stream_id());
     }
     codec::Operation deliver = command->operation();
     deliver.number = static_cast<std::int64_t>(count);
@@ -252,18 +260,21 @@ port::Task<ChangeResult<PendingChanges>> read_pending(ChangeCommand* command,
       ++examined;
       continue;
     }
-    for (const changes::Event& event : collected->batch.events) {
-      const StreamId id = changes::to_stream_id(event.id);
-      if (std::ranges::binary_search(wanted, id)) {
-        codec::ResultWriter out(entries[id]);
+    for (changes::Event event : collected->batch.events) {
+      // A standby may have delivered the change before it got its tag.
+      event.id_tag = std::ranges::binary_search(wanted, event.stream_id()) ? event.id_tag : 0;
+      if (std::ranges::binary_search(wanted, event.stream_id())) {
+        codec::ResultWriter out(entries[event.stream_id()]);
         write_change_entry(event, out);
         entry_bytes += out.size();
       }
     }
-    const StreamId reached = changes::to_stream_id(collected->position);
+    const auto is_reached = [&collected](StreamId id) {
+      return changes::from_stream_id(id) <= collected->position;
+    };
     // Another node may have delivered a change that is beyond this node's frontier. It must not be
     // taken for an expired change.
-    if (reached < first && collected->progress == changes::Progress::caught_up) {
+    if (!is_reached(first) && collected->progress == changes::Progress::caught_up) {
       if (examined == 0 && command->id() != CommandId::xclaim) {
         co_return reject("TRYAGAIN this node has not reached the pending changes yet");
       }
@@ -271,7 +282,7 @@ port::Task<ChangeResult<PendingChanges>> read_pending(ChangeCommand* command,
     }
     do {
       ++examined;
-    } while (examined < wanted.size() && wanted[examined] <= reached);
+    } while (examined < wanted.size() && is_reached(wanted[examined]));
   }
   wanted.resize(examined);
   co_return PendingChanges{.examined = std::move(wanted), .entries = std::move(entries)};

@@ -19,7 +19,7 @@ constexpr std::size_t kChangesPerReplyMax = 10'000;
 // A time is a valid cursor in any history. It has the rank 0, or a sequence beyond all ranks.
 changes::Start resume_after(codec::StreamId id) {
   changes::Start start = start_after(id);
-  if (start.id.rank != 0 && changes::to_stream_id(start.id) == id) {
+  if (start.id.rank != 0 && changes::tag_of(id).has_value()) {
     start.kind = changes::Start::Kind::resume;
   }
   return start;
@@ -27,6 +27,7 @@ changes::Start resume_after(codec::StreamId id) {
 
 port::Task<ChangeResult<>> read_changes(ChangeCommand* command) {
   OSTRAKA_CO_ASSIGN(const ChangeRead read, change_read_of(*command));
+  OSTRAKA_CO_TRY(command->check_tag(read.after));
   const ChangeQuery query{.start = read.start == codec::StreamStart::newest
                                        ? changes::Start::now()
                                        : resume_after(read.after),
@@ -45,11 +46,14 @@ port::Task<ChangeResult<>> read_change_range(ChangeCommand* command) {
     out.nil();
     co_return results;
   }
-  const auto before = codec::previous_id(codec::decode_stream_id(range.key2));
-  ChangeQuery query{.start = resume_after(before.value_or(codec::StreamId())),
+  const codec::StreamId before =
+      codec::previous_id(codec::decode_stream_id(range.key2)).value_or(codec::StreamId());
+  const codec::StreamId last = codec::decode_stream_id(range.key2.substr(codec::kStreamIdBytes));
+  OSTRAKA_CO_TRY(command->check_tag(before));
+  OSTRAKA_CO_TRY(command->check_tag(last));
+  ChangeQuery query{.start = resume_after(before),
                     .limits = reply_limits(range.number, kChangesPerReplyMax + 1)};
-  query.limits.last =
-      changes::from_stream_id(codec::decode_stream_id(range.key2.substr(codec::kStreamIdBytes)));
+  query.limits.last = changes::from_stream_id(last);
   OSTRAKA_CO_ASSIGN(const Collected collected, co_await command->collect(query));
   // A shortened reply would look like the end of the range.
   if (collected.progress == changes::Progress::full &&
@@ -73,8 +77,8 @@ port::Task<ChangeResult<>> describe_changes(ChangeCommand* command) {
                     co_await command->ask(GroupState(command->keyspace()).list_groups()));
   constexpr std::int64_t kNotCounted = -1;
   const std::vector<changes::Event>& first = oldest.batch.events;
-  const auto id_text = [](changes::ChangeId id) {
-    return codec::text_of(changes::to_stream_id(id));
+  const auto id_text = [tag = command->keyspace().id_tag](changes::ChangeId id) {
+    return codec::text_of(changes::to_stream_id(id, tag));
   };
   std::string results;
   codec::ResultWriter out(results);
@@ -83,7 +87,7 @@ port::Task<ChangeResult<>> describe_changes(ChangeCommand* command) {
   out.bytes(id_text(end.position));
   out.bytes(id_text(oldest.oldest_cursor));
   out.integer(kNotCounted);
-  out.bytes(id_text(first.empty() ? changes::ChangeId() : first.front().id));
+  out.bytes(codec::text_of(first.empty() ? codec::StreamId() : first.front().stream_id()));
   out.integer(static_cast<std::int64_t>(GroupState::groups_in(groups).size()));
   first.empty() ? out.nil() : write_change_entry(first.front(), out);
   out.nil();
