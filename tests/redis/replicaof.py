@@ -181,9 +181,7 @@ def edit_in_place(node, replica, database, target):
         ("LREM", "{e}many", 300, "b"), ("LTRIM", "{e}many", 5, -7), ("RENAME", "{e}many", "{e}to"),
         ("SETRANGE", "{e}text", 5000, "x"), ("SETBIT", "{e}text", 9, 1),
         ("SETBIT", "{e}bits", 900_000, 1), ("APPEND", "{e}bits", "x"), ("COPY", "{e}bits", "{e}2"),
-        ("HSET", "{e}hash", "stays", 1, "goes", 2), ("HPEXPIRE", "{e}hash", 1, "FIELDS", 1, "goes"),
         ("PFADD", "{e}count", *range(3000)), ("SET", "{e}short", 1, "PX", 1))
-    wait_until(lambda: replica.read(target, "HKEYS", "{e}hash") == [b"stays"], "the field expires")
     wait_until(lambda: replica.read(target, "EXISTS", "{e}count"), "the HyperLogLog arrives")
     replica.read(target, "PFCOUNT", "{e}count")  # caches its result in the replica's value
     ask(node, database, ("PFADD", "{e}count", *range(3000, 3300)))
@@ -257,6 +255,35 @@ def follow_unsharded(cluster, replica, rng):
     ask(node, 3, ("FLUSHDB",))
 
 
+def follow_field_ttls(cluster, replica):
+    """The replica has the same TTLs, or is refused."""
+    node, fields = cluster.nodes[0], ("kept", "ended", "added", "persisted", "goes")
+    query = ("HPEXPIRETIME", "h", "FIELDS", len(fields), *fields)
+    refusal = "a hash field has a TTL"
+    enable_changes(node, "6")
+    ask(node, 6, ("HSET", "h", *[word for field in fields for word in (field, 1)]),
+        ("HPEXPIREAT", "h", FAR, "FIELDS", 3, "kept", "ended", "persisted"))
+    replica.follow(node.redis, "default/replicate=6:3", "unused")
+    if re.search(rb"redis_version:7\.(?!.*valkey_version:9)", replica.client.insist("INFO"), re.S):
+        wait_until(lambda: refusal in replication(node), "the copy is refused")
+        ask(node, 6, ("HPERSIST", "h", *query[2:]))
+        assert_follows(node, replica, {6: 3})
+        ask(node, 6, ("HPEXPIREAT", "h", FAR, "FIELDS", 1, "kept"))
+        wait_until(lambda: b"master_link_status:down" in replica.client.insist("INFO"),
+                   "the replica is disconnected")
+    else:
+        assert_follows(node, replica, {6: 3})
+        assert replica.read(3, *query) == [FAR, FAR, -1, FAR, -1]
+        ask(node, 6, ("HINCRBY", "h", "kept", 1), ("HSET", "h", "ended", 2),
+            ("HPEXPIREAT", "h", FAR + 1, "FIELDS", 1, "added"), ("COPY", "h", "copied"),
+            ("HPERSIST", "h", "FIELDS", 1, "persisted"), ("HPEXPIRE", "h", 1, "FIELDS", 1, "goes"))
+        wait_until(lambda: not ask(node, 6, ("HEXISTS", "h", "goes"))[0], "the field expires")
+        assert_follows(node, replica, {6: 3})
+        assert replica.read(3, *query) == [FAR, -1, FAR + 1, -1, -2]
+        assert replica.read(3, query[0], "copied", *query[2:]) == [FAR, -1, FAR + 1, FAR, -1]
+    replica.client.call("REPLICAOF", "NO", "ONE")
+
+
 def follow_a_selection(cluster, replica, rng):
     """A swap with another database causes a new copy, and a resharding causes none."""
     node, targets, before = cluster.nodes[0], {1: 7}, replica.copies()
@@ -321,6 +348,7 @@ def main():
                 wait_for_backups(cluster)
                 follow_unsharded(cluster, replica, rng)
                 follow_a_selection(cluster, replica, rng)
+                follow_field_ttls(cluster, replica)
                 follow_sharded(cluster, replica, rng, users)
         finally:
             replica.server.stop()

@@ -129,6 +129,12 @@ void answer_replconf(LocalContext& context, Arguments args, codec::RespWriter& r
     if (equals_ignoring_case(args[i], "capa")) {
       wishes.uses_eof_mark = wishes.uses_eof_mark || equals_ignoring_case(value, "eof");
       wishes.takes_new_id = wishes.takes_new_id || equals_ignoring_case(value, "psync2");
+      // Redis does not tell its version, but has this capability since 8.0.
+      wishes.has_field_ttls =
+          wishes.has_field_ttls || equals_ignoring_case(value, "rdb-channel-repl");
+    } else if (equals_ignoring_case(args[i], "version")) {  // only Valkey sends it
+      wishes.has_field_ttls =
+          codec::parse_resp_unsigned(value.substr(0, value.find('.'))).value_or(0) >= 9;
     } else if (equals_ignoring_case(args[i], "listening-port")) {
       wishes.listening_port =
           static_cast<std::uint16_t>(codec::parse_resp_unsigned(value).value_or(0));

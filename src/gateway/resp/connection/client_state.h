@@ -81,7 +81,8 @@ struct SyncOptions {
   bool file_only = false;
   bool uses_eof_mark = false;  // an EOF mark after the file instead of a length before it
   bool without_keys = false;
-  bool takes_new_id = false;  // capa psync2
+  bool takes_new_id = false;    // capa psync2
+  bool has_field_ttls = false;  // Redis 8 or Valkey 9
   std::uint16_t listening_port = 0;
   std::string selection = {};  // of the databases to follow; empty: all
 };

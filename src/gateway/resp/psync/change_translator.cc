@@ -70,6 +70,19 @@ void append_replica_command(std::string& out, std::initializer_list<base::ByteVi
   append_long_command(out, words, 0, {});
 }
 
+std::unexpected<base::Error> replica_lacks_field_ttls() {
+  return base::fail(base::ErrorCode::unsupported,
+                    "a hash field has a TTL, which the replica would lose: use Redis 8 with "
+                    "repl-rdb-channel yes, or Valkey 9");
+}
+
+void append_field_expiry(std::string& out, const codec::Change& change) {
+  change.expiry_ms == 0
+      ? append_replica_command(out, {"HPERSIST", change.key, "FIELDS", "1", change.name})
+      : append_replica_command(out, {"HPEXPIREAT", change.key, std::to_string(change.expiry_ms),
+                                     "FIELDS", "1", change.name});
+}
+
 void ChangeTranslator::write(std::initializer_list<base::ByteView> words) {
   end_run();
   append_replica_command(out_, words);
@@ -100,7 +113,12 @@ base::Status ChangeTranslator::add(const codec::Change& change) {
     case ChangeKind::element:
       return add_element(change);
     case ChangeKind::field_expiry:
-      return {};  // Redis 7.0 has none. The field's removal is a change of its own
+      if (!has_field_ttls_) {
+        return replica_lacks_field_ttls();
+      }
+      end_run();
+      append_field_expiry(out_, change);
+      return {};
     case ChangeKind::stream_state:
       return set_stream_state(change);
     case ChangeKind::stream_group:
@@ -126,8 +144,13 @@ base::Status ChangeTranslator::add_element(const codec::Change& change) {
   const base::ByteView value = change.new_value.value_or("");
   switch (change.type) {
     case DataType::hash:
-      is_removal ? write({"HDEL", change.key, change.name})
-                 : write({"HSET", change.key, change.name, value});
+      if (is_removal) {
+        write({"HDEL", change.key, change.name});
+      } else if (has_field_ttls_ && change.had_value()) {  // the end of a TTL is another change
+        write({"HSETEX", change.key, "KEEPTTL", "FIELDS", "1", change.name, value});
+      } else {
+        write({"HSET", change.key, change.name, value});
+      }
       return {};
     case DataType::set:
       write({is_removal ? "SREM" : "SADD", change.key, change.name});

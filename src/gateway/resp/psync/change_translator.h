@@ -13,6 +13,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <expected>
 #include <initializer_list>
 #include <string>
 #include <utility>
@@ -21,13 +22,19 @@ namespace ostraka::gateway::resp {
 
 void append_replica_command(std::string& out, std::initializer_list<base::ByteView> words);
 
+// The refusal of a replica that would keep such a field for ever once it is a master.
+[[nodiscard]] std::unexpected<base::Error> replica_lacks_field_ttls();
+// Appends the command for a change of the kind field_expiry.
+void append_field_expiry(std::string& out, const codec::Change& change);
+
 class ChangeTranslator {
  public:
   // `marker` briefly replaces list items, so no item may equal it. `out` must outlive this object.
-  ChangeTranslator(std::string marker, std::string& out) : marker_(std::move(marker)), out_(out) {}
+  ChangeTranslator(std::string marker, std::string& out, bool has_field_ttls)
+      : marker_(std::move(marker)), out_(out), has_field_ttls_(has_field_ttls) {}
 
   // Takes any change except a flush or a swap. It may hold the change back, to send it in one
-  // command with the changes that follow. Errors: malformed.
+  // command with the changes that follow. Errors: malformed, replica_lacks_field_ttls().
   [[nodiscard]] base::Status add(const codec::Change& change);
   // Whether end_run() before this change could delete a key that the change keeps alive.
   [[nodiscard]] bool depends_on(const codec::Change& change) const;
@@ -63,6 +70,7 @@ class ChangeTranslator {
 
   const std::string marker_;
   std::string& out_;
+  const bool has_field_ttls_;
   Run run_;
 };
 

@@ -3,7 +3,9 @@
 #include "codec/command/result_value.h"
 #include "codec/standby/export_changes.h"
 #include "gateway/resp/command/errors.h"
+#include "gateway/resp/psync/change_translator.h"
 
+#include <algorithm>
 #include <utility>
 
 namespace ostraka::gateway::resp {
@@ -36,7 +38,9 @@ RdbTransfer::RdbTransfer(port::Executor& executor, router::Router& router, CopyS
       }),
       renew_at_(executor.now() + kCopyRenewalInterval) {}
 
-base::Status RdbTransfer::begin(std::string eof_mark, const std::vector<std::string>& libraries) {
+base::Status RdbTransfer::begin(std::string eof_mark, const std::vector<std::string>& libraries,
+                                bool has_field_ttls) {
+  has_field_ttls_ = has_field_ttls;
   eof_mark_ = std::move(eof_mark);
   out_.append("$EOF:" + eof_mark_ + "\r\n");
   for (const std::string& code : libraries) {
@@ -53,7 +57,13 @@ base::Status RdbTransfer::begin_next_database() {
     is_done_ = true;
     return {};
   }
-  encoder_.emplace(file_, source_.databases[begun_databases_++].target);
+  SnapshotLimits limits;
+  // All databases share the limit, and 0 would mean that the replica has no field TTLs.
+  limits.field_ttl_bytes =
+      has_field_ttls_
+          ? limits.field_ttl_bytes - std::min(field_ttls_.size(), limits.field_ttl_bytes - 1)
+          : 0;
+  encoder_.emplace(file_, source_.databases[begun_databases_++].target, limits);
   ask_page();
   return {};
 }
@@ -85,6 +95,11 @@ base::Result<bool> RdbTransfer::step() {
   }
   OSTRAKA_TRY(add_page(results));
   if (encoder_->is_done()) {
+    if (const std::string commands = encoder_->take_field_ttls(); !commands.empty()) {
+      append_replica_command(
+          field_ttls_, {"SELECT", std::to_string(source_.databases[begun_databases_ - 1].target)});
+      field_ttls_ += commands;
+    }
     OSTRAKA_TRY(begin_next_database());
   } else {
     ask_page();
@@ -127,7 +142,7 @@ base::Status RdbTransfer::tick() {
 }
 
 std::size_t RdbTransfer::held_bytes() const {
-  return (encoder_.has_value() ? encoder_->held_bytes() : 0) +
+  return field_ttls_.size() + (encoder_.has_value() ? encoder_->held_bytes() : 0) +
          (page_.has_value() && page_->has_value() ? (*page_)->size() : 0);
 }
 

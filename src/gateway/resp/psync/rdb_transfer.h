@@ -23,6 +23,7 @@
 #include <functional>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 namespace ostraka::gateway::resp {
@@ -45,13 +46,16 @@ class RdbTransfer {
   RdbTransfer(port::Executor& executor, router::Router& router, CopySource source, std::string& out,
               std::function<void()> on_progress);
 
-  [[nodiscard]] base::Status begin(std::string eof_mark, const std::vector<std::string>& libraries);
+  [[nodiscard]] base::Status begin(std::string eof_mark, const std::vector<std::string>& libraries,
+                                   bool has_field_ttls);
   // Writes the next page. Returns false if it must wait. Errors: those of the encoder, and
   // cursor_too_old (the old versions are gone).
   [[nodiscard]] base::Result<bool> step();
   // Call about once a second. It also keeps the replica from timing out.
   [[nodiscard]] base::Status tick();
   [[nodiscard]] bool is_done() const { return is_done_; }
+  // The commands that must follow the complete file.
+  [[nodiscard]] std::string take_field_ttls() { return std::exchange(field_ttls_, {}); }
   [[nodiscard]] std::size_t held_bytes() const;
 
  private:
@@ -66,6 +70,8 @@ class RdbTransfer {
   const std::function<void()> on_progress_;
   rdb::FileWriter file_;
   std::string eof_mark_;
+  bool has_field_ttls_ = false;  // of the replica
+  std::string field_ttls_;
   std::size_t begun_databases_ = 0;
   std::optional<SnapshotEncoder> encoder_;  // from begin() to the end of the last database
   std::optional<base::Result<std::string>> page_;

@@ -48,7 +48,8 @@ ReplicaFeed::ReplicaFeed(ServerContext& server, const ClientState& client, Repli
       tick_at_(server.executor.now() + kReplicaTickInterval),
       offset_(start.continued_offset.value_or(0)),
       acknowledged_(offset_),
-      writer_(draw_replication_secret(server), out_) {
+      writer_(draw_replication_secret(server), out_,
+              {.has_field_ttls = client.sync.has_field_ttls}) {
   libraries_.emplace(server.executor, server.router, [this] { wake(); });
   libraries_->poll();
   if (start.continued_offset.has_value()) {
@@ -79,6 +80,8 @@ void ReplicaFeed::end_copy() {
 
 void ReplicaFeed::go_online() {
   phase_ = Phase::online;
+  // The first noted offset follows them, so a replica that lacks some gets a new copy.
+  out_ = std::exchange(field_ttls_, {});
   merge_.emplace(*server_.options.changes, source_.databases, source_.timestamp,
                  [this] { wake(); });
   note_offset();
@@ -208,11 +211,13 @@ base::Result<bool> ReplicaFeed::produce_copy() {
       return false;
     }
     OSTRAKA_ASSIGN(const LibraryWatch::Sources sources, *std::move(libraries));
-    OSTRAKA_TRY(copy_->begin(draw_replication_secret(server_), sources));
+    OSTRAKA_TRY(
+        copy_->begin(draw_replication_secret(server_), sources, client_.sync.has_field_ttls));
     phase_ = Phase::copying;
   }
   OSTRAKA_ASSIGN(const bool has_more, copy_->step());
   if (copy_->is_done()) {
+    field_ttls_ = copy_->take_field_ttls();
     end_copy();
     phase_ = Phase::loading;
   }
@@ -246,7 +251,8 @@ void ReplicaFeed::note_offset() {
 }
 
 std::size_t ReplicaFeed::held_bytes() const {
-  return out_.size() + writer_.held_bytes() + (copy_.has_value() ? copy_->held_bytes() : 0) +
+  return out_.size() + field_ttls_.size() + writer_.held_bytes() +
+         (copy_.has_value() ? copy_->held_bytes() : 0) +
          (merge_.has_value() ? merge_->held_bytes() : 0);
 }
 

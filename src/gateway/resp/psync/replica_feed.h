@@ -93,6 +93,7 @@ class ReplicaFeed {
   base::Instant copied_at_;  // when a part of the copy was last sent
   std::optional<base::Error> error_;
 
+  std::string field_ttls_;  // of the copy, while the replica loads it
   std::string out_;
   std::size_t sent_bytes_ = 0;  // of out_
   std::uint64_t offset_ = 0;    // of the start of out_, once the replica is online

@@ -5,6 +5,7 @@
 #include "codec/rdb/value.h"
 #include "codec/types/collection.h"
 #include "codec/types/score.h"
+#include "gateway/resp/psync/change_translator.h"
 
 #include <map>
 #include <optional>
@@ -273,6 +274,16 @@ base::Status SnapshotEncoder::add_change(const codec::Change& change) {
     return base::fail(base::ErrorCode::too_large,
                       "a stream has too many pending entries: acknowledge some of them");
   }
+  if (change.kind == codec::ChangeKind::field_expiry && pass_ != Pass::writing) {
+    if (limits_.field_ttl_bytes == 0) {
+      return replica_lacks_field_ttls();
+    }
+    append_field_expiry(field_ttls_, change);
+    if (field_ttls_.size() > limits_.field_ttl_bytes) {
+      return base::fail(base::ErrorCode::too_large,
+                        "too many hash fields have a TTL for a replica: use 'ostraka export'");
+    }
+  }
   if (pass_ == Pass::writing) {
     return file_.add_to_value(value_->take_body());
   }
@@ -306,7 +317,8 @@ base::Result<bool> SnapshotEncoder::end_value() {
 }
 
 std::size_t SnapshotEncoder::held_bytes() const {
-  return value_ == nullptr ? 0 : value_->body_bytes() + value_->group_bytes();
+  return field_ttls_.size() +
+         (value_ == nullptr ? 0 : value_->body_bytes() + value_->group_bytes());
 }
 
 }  // namespace ostraka::gateway::resp

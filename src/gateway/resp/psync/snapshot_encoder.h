@@ -2,7 +2,8 @@
 //
 // RDB puts a value's length before its elements, and an export does not announce it. A small value
 // is therefore buffered. A larger value is read twice: once to count, and once to write. Both reads
-// are at one timestamp, so they agree. Hash fields lose their expiries, which Redis 7.0 lacks.
+// are at one timestamp, so they agree. Redis and Valkey store the TTLs of hash fields differently,
+// so those become commands that follow the file.
 //
 // It does no I/O. Threads: one at a time.
 #pragma once
@@ -16,6 +17,7 @@
 #include <cstdint>
 #include <memory>
 #include <string>
+#include <utility>
 
 namespace ostraka::gateway::resp {
 
@@ -23,6 +25,8 @@ struct SnapshotLimits {
   std::size_t buffered_bytes = std::size_t{4} << 20;  // a larger value is read twice
   // The groups, consumers and pending entries of one stream, which RDB needs in two orders.
   std::size_t group_bytes = std::size_t{128} << 20;
+  // The commands for the TTLs of hash fields. 0: the replica has no such TTLs.
+  std::size_t field_ttl_bytes = std::size_t{256} << 20;
 };
 
 class SnapshotEncoder {
@@ -41,12 +45,14 @@ class SnapshotEncoder {
 
   [[nodiscard]] bool is_done() const { return is_done_; }
   [[nodiscard]] const Place& wanted() const { return wanted_; }
-  // Takes the page at wanted(). Errors: malformed, format_unknown, too_large, and those of the
-  // sink.
+  // Takes the page at wanted(). Errors: malformed, format_unknown, too_large, unsupported (the
+  // replica has no field TTLs), and those of the sink.
   [[nodiscard]] base::Status add_page(const codec::ExportPage& page);
   // Whether the file ends with a whole key, so that another kind of record may follow.
   [[nodiscard]] bool is_between_keys() const { return pass_ != Pass::writing; }
   [[nodiscard]] std::size_t held_bytes() const;
+  // For the selected database. Call it at the end.
+  [[nodiscard]] std::string take_field_ttls() { return std::exchange(field_ttls_, {}); }
 
  private:
   class Value;
@@ -61,6 +67,7 @@ class SnapshotEncoder {
   const SnapshotLimits limits_;
   Place wanted_;
   bool is_done_ = false;
+  std::string field_ttls_;
 
   std::unique_ptr<Value> value_;  // null between keys
   Place value_start_;

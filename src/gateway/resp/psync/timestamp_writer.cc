@@ -16,7 +16,7 @@ std::unexpected<base::Error> partial_flush() {
 }  // namespace
 
 TimestampWriter::TimestampWriter(std::string marker, std::string& out, TimestampLimits limits)
-    : out_(out), limits_(limits), translator_(std::move(marker), out) {}
+    : out_(out), limits_(limits), translator_(std::move(marker), out, limits.has_field_ttls) {}
 
 void TimestampWriter::begin_transaction() {
   if (!std::exchange(is_open_, true)) {

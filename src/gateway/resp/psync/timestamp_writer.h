@@ -25,6 +25,7 @@ struct TimestampLimits {
   // The replica holds a transaction in memory, so a larger timestamp becomes several transactions.
   std::size_t transaction_bytes = std::size_t{64} << 20;
   std::size_t held_bytes = std::size_t{16} << 20;  // of the changes after a shard's flush
+  bool has_field_ttls = true;                      // of the replica
 };
 
 class TimestampWriter {
@@ -33,7 +34,8 @@ class TimestampWriter {
   TimestampWriter(std::string marker, std::string& out, TimestampLimits limits = {});
 
   // `database` is the replica's number. After an error of add() or end_timestamp(), the replica
-  // needs a new copy: malformed, too_large, unsupported (only some keys were flushed).
+  // needs a new copy: malformed, too_large, unsupported (only some keys were flushed, or
+  // the replica has no field TTLs).
   [[nodiscard]] base::Status add(std::uint32_t database, const codec::Change& change);
   void add_swap(std::uint32_t database, std::uint32_t other);
   [[nodiscard]] base::Status end_timestamp();

@@ -67,7 +67,7 @@ class TimestampWriterTest : public ::testing::Test {
   }
 };
 
-TEST_F(TimestampWriterTest, ExpiriesAreAbsoluteAndThoseOfFieldsBecomeRemovals) {
+TEST_F(TimestampWriterTest, ExpiriesAreAbsolute) {
   const std::string score = codec::encode_score(0.1);
   EXPECT_THAT(
       *translate({{.key = "k", .new_value = "v", .expiry_ms = 9},
@@ -84,7 +84,8 @@ TEST_F(TimestampWriterTest, ExpiriesAreAbsoluteAndThoseOfFieldsBecomeRemovals) {
                    .name = "m",
                    .new_value = score}}),
       ElementsAre("SET k v PXAT 9", "SETRANGE k 4 x", "PEXPIREAT k 8", "PERSIST k", "RENAME k to",
-                  "UNLINK to", "HDEL h f", "ZADD z 0.10000000000000001 m"));
+                  "UNLINK to", "HPEXPIREAT h 7 FIELDS 1 f", "HDEL h f",
+                  "ZADD z 0.10000000000000001 m"));
 }
 
 TEST_F(TimestampWriterTest, ARotatedListIsNeverEmptyEvenBetweenTransactions) {
