@@ -4,11 +4,12 @@ import json
 import sys
 import tempfile
 
-from backups import ask, at, create, enable_changes, restore, running
+from backups import ask, at, create, create_keyspace, enable_changes, restore, running
 from harness import RedisError, wait_until
 from program import end, run
 from standbys import follow, standby_order, wait_for_status, wait_until_equal
 
+MIRRORED = 17
 STREAM = "ostraka:changes:0"
 
 
@@ -105,6 +106,33 @@ def check_promotion(primary, standby):
     check_own_ids(standby)
 
 
+def replication_of(cluster):
+    (row,) = (each for each in cluster.nodes[0].listed("keyspaces") if each["name"] == "mirrored")
+    return row.get("replication"), row.get("mode"), row["replicas"]
+
+
+def check_failback_restores_protection_mode():
+    with running(2) as primary, running(1) as small:
+        create_keyspace(primary, "mirrored", MIRRORED, "--replication", "primary-backup",
+                        "--mode", "protection", "--shards", 1)
+        ask(primary.nodes[0], MIRRORED, ("SET", "k", "v"))
+        original = replication_of(primary)
+        follow(small, primary)
+        assert replication_of(small) != original
+        for node in primary.nodes:
+            node.kill()
+        standby_order(small, "promote", "--yes")
+        for node in primary.nodes:
+            node.start(wait=False)
+        for node in primary.nodes:
+            node.wait_until_ready()
+        wait_for_status(primary, role="fenced", state="fenced")
+        follow(primary, small, "--discard")
+        switch_to(primary, small)
+        assert replication_of(primary) == original
+        assert ask(primary.nodes[0], MIRRORED, ("APPEND", "k", "w")) == [2]
+
+
 def check_restore(source):
     with tempfile.TemporaryDirectory() as folder, running(1) as target:
         end(create(folder, source.nodes[0]))
@@ -126,6 +154,7 @@ def main():
         check_cursors_stay_with_their_cluster(primary, standby)
         check_restore(primary)
         check_promotion(primary, standby)
+    check_failback_restores_protection_mode()
     print("ok")
 
 

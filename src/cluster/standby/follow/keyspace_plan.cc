@@ -14,6 +14,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <map>
 #include <utility>
 
 namespace ostraka::standby {
@@ -23,7 +24,7 @@ constexpr std::size_t kLearnedAddressesMax = 64;
 
 // The replication factor stays even if this cluster is too small for it: the shards gain replicas
 // when nodes join, and a failback must not copy a lower factor. Only protection mode has to change,
-// because it does not serve without its synchronous backups.
+// because it does not serve without its synchronous backups. RoleState::weakened remembers it.
 void fit_replication(std::size_t members, model::KeyspaceRecord& record) {
   if (!model::has_mode(record.replication, model::BackupMode::protection) ||
       model::backups_wanted(record.replication, record.replicas) < members) {
@@ -62,6 +63,7 @@ class KeyspacePlanner {
   base::Result<std::optional<KeyspaceStep>> plan(bool ends_drops) {
     OSTRAKA_ASSIGN(role_, decode_role_record(now_.directory.standby));
     copied_ = role_.state.copied;
+    weakened_ = role_.state.weakened;
     if (role_.role != model::ClusterRole::standby || role_.pairing.pair != progress_.pair) {
       return base::fail(base::ErrorCode::stale_epoch, "this cluster's role has changed");
     }
@@ -217,12 +219,24 @@ class KeyspacePlanner {
     for (const model::ShardRecord& shard : added.shards) {
       change_.put(shard);
     }
+    note_weakening(source.record, added.record);
     step_.parts.push_back({.source = source.record.id, .local = added.record.id});
     std::ranges::sort(step_.parts, {}, &PartProgress::source);
     step_.description = fmt::format("created keyspace '{}'", added.record.name);
     update_pairing();
     step_.command = cluster::change_command(now_, change_, model::kClusterVersionStandby);
     return {};
+  }
+
+  void note_weakening(const model::KeyspaceRecord& source, const model::KeyspaceRecord& copy) {
+    std::erase_if(weakened_, [this](const auto& each) { return local(each.first) == nullptr; });
+    if (copy.replication != source.replication &&
+        dependencies_.cluster_version() >= kClusterVersionWeakenedKeyspaces) {
+      weakened_[copy.id] = {.wanted_synchronous = source.replication.synchronous,
+                            .wanted_replicas = source.replicas,
+                            .synchronous = copy.replication.synchronous,
+                            .replicas = copy.replicas};
+    }
   }
 
   void alter() {
@@ -243,6 +257,7 @@ class KeyspacePlanner {
   void update_pairing() {
     RoleRecord role = role_;
     role.state.copied = copied_;
+    role.state.weakened = weakened_;
     Pairing& wanted = role.pairing;
     wanted.retention_ms = catalog_.pairing.retention_ms;
     wanted.sync = catalog_.pairing.sync;
@@ -277,6 +292,7 @@ class KeyspacePlanner {
   const Catalog& catalog_;
   RoleRecord role_;
   std::vector<std::uint64_t> copied_;
+  std::map<model::KeyspaceId, WeakenedKeyspace> weakened_;
   cluster::DirectoryChange change_;
   KeyspaceStep step_;
 };

@@ -9,6 +9,7 @@ namespace {
 
 constexpr std::uint8_t kRoleStateFormat = 1;
 constexpr std::uint8_t kRoleStateFormatExtended = 2;
+constexpr std::uint8_t kRoleStateFormatWeakened = 3;
 
 void promotion_layout(wire::Io& io, Promotion& m) {
   pair_id_layout(io, m.pair);
@@ -27,23 +28,36 @@ void lost_writes_layout(wire::Io& io, LostWrites& m) {
   io.list(m.missing_keyspaces, wire::kBytes);
 }
 
+void weakened_keyspace_layout(wire::Io& io, WeakenedKeyspace& m) {
+  io.u8(m.wanted_synchronous);
+  io.u8(m.wanted_replicas);
+  io.u8(m.synchronous);
+  io.u8(m.replicas);
+}
+
 void role_state_layout(wire::Io& io, RoleState& m) {
   const bool is_extended = m.inventory.has_value() || !m.copied.empty() ||
                            (m.promotion.has_value() && !m.promotion->retained.empty());
-  const std::uint8_t format = io.format(is_extended ? kRoleStateFormatExtended : kRoleStateFormat,
-                                        {kRoleStateFormat, kRoleStateFormatExtended});
+  const std::uint8_t format =
+      io.format(!m.weakened.empty() ? kRoleStateFormatWeakened
+                : is_extended       ? kRoleStateFormatExtended
+                                    : kRoleStateFormat,
+                {kRoleStateFormat, kRoleStateFormatExtended, kRoleStateFormatWeakened});
   io.varint(m.attempt);
   io.choice(m.step, SwitchoverStep::cancelling);
   io.u8(m.is_opening);
   io.optional(m.takeover, takeover_layout);
   io.optional(m.promotion, promotion_layout);
   io.optional(m.lost, lost_writes_layout);
-  if (format == kRoleStateFormatExtended) {
+  if (format >= kRoleStateFormatExtended) {
     io.optional(m.inventory, inventory_layout);
     io.list(m.copied, wire::kU64);
     if (m.promotion.has_value()) {
       io.list(m.promotion->retained, wire::kBytes, wire::kI64);
     }
+  }
+  if (format >= kRoleStateFormatWeakened) {
+    io.list(m.weakened, wire::kU32, weakened_keyspace_layout);
   }
 }
 

@@ -10,6 +10,7 @@
 #include "cluster/standby/pairing.h"
 #include "cluster/standby/parts.h"
 #include "codec/txn/mvcc.h"
+#include "model/cluster_version.h"
 #include "model/directory.h"
 #include "model/ids.h"
 
@@ -70,6 +71,18 @@ struct Inventory {
   friend bool operator==(const Inventory&, const Inventory&) = default;
 };
 
+// A keyspace in protection mode that this cluster was too small to copy as it was.
+struct WeakenedKeyspace {
+  std::uint8_t wanted_synchronous = 0;
+  std::uint8_t wanted_replicas = 0;
+  // What it got instead. `synchronous` is 0 if it became a consensus keyspace.
+  std::uint8_t synchronous = 0;
+  std::uint8_t replicas = 0;
+  friend bool operator==(const WeakenedKeyspace&, const WeakenedKeyspace&) = default;
+};
+
+inline constexpr model::ClusterVersion kClusterVersionWeakenedKeyspaces{7};
+
 struct RoleState {
   // The latest switchover attempt of this term that the cluster knows of. Attempts count from 1.
   std::uint64_t attempt = 0;
@@ -85,6 +98,8 @@ struct RoleState {
   // Ascending digests of the users and size limits that this cluster has copied from a primary
   // (follow/settings_plan.h). They are kept in every role.
   std::vector<std::uint64_t> copied = {};
+  // By local ID, and also kept in every role. Needs kClusterVersionWeakenedKeyspaces.
+  std::map<model::KeyspaceId, WeakenedKeyspace> weakened = {};
   friend bool operator==(const RoleState&, const RoleState&) = default;
 };
 

@@ -36,7 +36,9 @@ PairId next_term(PairId pair) { return {.id = pair.id, .term = pair.term + 1}; }
 
 // A promoted cluster may still have to fence its old primary, whatever it does next.
 void reset_role_state(RoleRecord& record) {
-  record.state = {.promotion = record.state.promotion, .copied = record.state.copied};
+  record.state = {.promotion = record.state.promotion,
+                  .copied = record.state.copied,
+                  .weakened = record.state.weakened};
 }
 
 void unpair(RoleRecord& record) {

@@ -41,7 +41,28 @@ std::vector<std::string> split_points_of(const model::Directory& directory,
   return chosen;
 }
 
-Catalog catalog_of(const model::Directory& directory, model::KeyspaceId known_below) {
+// A standby gets the protection mode that this cluster was too small for, unless an operator has
+// chosen another replication since.
+void restore_protection(const RoleState& state, model::KeyspaceRecord& record) {
+  const auto found = state.weakened.find(record.id);
+  if (found == state.weakened.end()) {
+    return;
+  }
+  const WeakenedKeyspace& weakened = found->second;
+  model::Replication wanted{.kind = model::ReplicationKind::primary_backup,
+                            .mode = model::BackupMode::protection,
+                            .synchronous = weakened.synchronous};
+  if (record.replicas == weakened.replicas &&
+      record.replication == (weakened.synchronous == 0 ? model::Replication() : wanted) &&
+      record.log_replicas.empty()) {
+    wanted.synchronous = weakened.wanted_synchronous;
+    record.replication = wanted;
+    record.replicas = weakened.wanted_replicas;
+  }
+}
+
+Catalog catalog_of(const model::Directory& directory, const RoleState& state,
+                   model::KeyspaceId known_below) {
   Catalog catalog{.next_keyspace = directory.next_keyspace,
                   .unfollowed = unfollowed_keyspaces(directory)};
   for (const model::KeyspaceRecord& record : directory.keyspaces) {
@@ -49,6 +70,7 @@ Catalog catalog_of(const model::Directory& directory, model::KeyspaceId known_be
       continue;
     }
     FollowedKeyspace& followed = catalog.keyspaces.emplace_back(FollowedKeyspace{.record = record});
+    restore_protection(state, followed.record);
     followed.record.id = lineage_of(record);
     if (cluster::is_converting(record)) {
       followed.record.phase = model::MigrationPhase::serving;
@@ -247,7 +269,8 @@ class Pull {
 
   base::Status add_catalog(const cluster::ReadDirectory& now, UnshardedSettings settings) {
     const model::Directory& directory = now.directory;
-    reply_.catalog = catalog_of(directory, request_.known_below);
+    OSTRAKA_ASSIGN(const RoleRecord role, decode_role_record(directory.standby));
+    reply_.catalog = catalog_of(directory, role.state, request_.known_below);
     reply_.catalog.unsharded = std::move(settings);
     OSTRAKA_ASSIGN(reply_.catalog.pairing, pairing_for_standby(directory, pair_));
     reply_.catalog.pairing.role_state.clear();  // may be large, and the standby does not use it
