@@ -109,9 +109,16 @@ def oldest_format(ours, endpoint):
 
 
 def omissions_are_reported(ours, endpoint):
-    module = b"\xf7\x81\x45\xe2\x52\x38\xdf\x91\x2c\x03\x02\x02\x00"
-    with file_with(dump_of(module), "d.rdb") as path:
-        assert "ReJSON-RL" in run("import", path, "--endpoint", endpoint)
+    module = b"\xf7\x81\x45\xe2\x52\x38\xdf\x91\x2c\x03\x02\x02"
+    for unused in (b"\x00", b"\x02\x00\x05\x00\x00"):
+        with file_with(dump_of(module + unused), "d.rdb") as path:
+            assert "ReJSON-RL" not in run("import", path, "--endpoint", endpoint)
+    used = module + b"\x02\x00\x02\x01\x05" + text(b"index") + b"\x00"
+    with file_with(dump_of(used, string_key(b"doc", FAR)), "d.rdb") as path:
+        assert "ReJSON-RL" in run("import", path, "--endpoint", endpoint, code=2)
+        assert ours.ask("DBSIZE").content == 0
+        assert "ReJSON-RL" in run("import", path, "--endpoint", endpoint, "--skip-module-values")
+        assert ours.ask("DEL", "doc").content == 1
     with real_redis() as (server, redis):
         for i in range(1, 6):
             redis.ask("XADD", "jobs", i, "f", "v")

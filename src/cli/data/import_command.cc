@@ -65,7 +65,7 @@ class ImportCommand final : public Command {
     app->add_flag("--one-node", takes_one_node_,
                   "Import only the named server of a Redis Cluster instead of all masters");
     app->add_flag("--skip-module-values", skips_module_values_,
-                  "Import a Redis source without the keys whose values belong to a module");
+                  "Import a Redis source without the keys and the auxiliary data of modules");
     app->add_flag("--skip-member-ttls", skips_member_ttls_,
                   "Import KeyDB's sets and sorted sets without the TTLs of their members");
     app->add_flag("--finish", finishes_,
@@ -132,7 +132,7 @@ class ImportCommand final : public Command {
       return kExitUsage;
     }
     survey_ = *std::move(survey);
-    if (!report_module_values() || !accepts_member_ttls()) {
+    if (!report_module_values() || !report_module_data() || !accepts_member_ttls()) {
       return kExitUsage;
     }
     if (const int code = inspect_target(); code != kExitOk) {
@@ -181,6 +181,19 @@ class ImportCommand final : public Command {
     print_error(skips_module_values_
                     ? "these keys are skipped"
                     : "nothing was written; --skip-module-values imports the other keys");
+    return skips_module_values_;
+  }
+
+  // Likewise.
+  [[nodiscard]] bool report_module_data() const {
+    if (survey_.modules_with_data.empty()) {
+      return true;
+    }
+    print_error(fmt::format(
+        "{}the auxiliary data of modules, such as index definitions, cannot be imported ({}){}",
+        skips_module_values_ ? "warning: " : "", fmt::join(survey_.modules_with_data, ", "),
+        skips_module_values_ ? ""
+                             : "; nothing was written. --skip-module-values imports the keys"));
     return skips_module_values_;
   }
 

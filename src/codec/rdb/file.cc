@@ -157,11 +157,20 @@ void FileReader::skip_slot_import() {
   }
 }
 
-// A module's auxiliary data is unusable without the module.
+// A module's auxiliary data is unusable without the module. A module that is not in use may still
+// write a record, with counts of 0.
 void FileReader::skip_module() {
-  skipped_modules_.insert(module_name(read_length(in_)));
+  std::string name = module_name(read_length(in_));
   skip_lengths(2);  // when the module wants to load it
+  base::ByteView fields = in_.rest();
   skip_module_fields();
+  // A kind and a zero byte are the integer 0 or the empty string. The kind 0 ends the record.
+  while (fields.size() >= 2 && base::ByteView("\1\2\5").contains(fields[0]) && fields[1] == '\0') {
+    fields.remove_prefix(2);
+  }
+  if (!fields.starts_with('\0')) {
+    skipped_modules_.insert(std::move(name));
+  }
 }
 
 // Each field has its kind in front, so a reader without the module can find the end.

@@ -92,11 +92,6 @@ class Surveyor {
   }
 
   Survey finish() && {
-    if (!modules_.empty()) {
-      survey_.omissions.push_back(fmt::format(
-          "the auxiliary data of modules (such as index definitions) is not imported: {}",
-          fmt::join(modules_, ", ")));
-    }
     if (orphans_ > 0) {
       survey_.omissions.push_back(
           fmt::format("{} pending entries of consumer groups are not imported, because their "
@@ -125,7 +120,8 @@ class Surveyor {
       show(reader.offset(), part);
     }
     survey_.stream_databases.push_back(reader.database_of_commands());
-    modules_.insert(reader.skipped_modules().begin(), reader.skipped_modules().end());
+    survey_.modules_with_data.insert(reader.skipped_modules().begin(),
+                                     reader.skipped_modules().end());
     part.commands_at =
         is_padding(part, part.bytes.substr(reader.offset())) ? part.bytes.size() : reader.offset();
     return {};
@@ -199,7 +195,6 @@ class Surveyor {
   const TargetDatabases& target_;
   console::Progress progress_;
   Survey survey_;
-  std::set<std::string> modules_;
   std::uint64_t orphans_ = 0;
   std::string first_with_orphans_;
 };

@@ -29,6 +29,7 @@ struct Survey {
   // The number of keys whose values belong to a module, by type, and descriptions of the first.
   std::map<std::string, std::uint64_t> module_values;
   std::vector<std::string> first_module_keys;
+  std::set<std::string> modules_with_data;  // auxiliary data, which belongs to no key
   // The keys other than hashes whose members have TTLs in KeyDB, and a description of the first.
   std::uint64_t with_member_ttls = 0;
   std::string first_with_member_ttls;
