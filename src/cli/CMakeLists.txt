@@ -138,6 +138,7 @@ ostraka_module(
     backup/restore_outcome.h
     backup/restore_closure.h
     backup/point_rows.h
+    backup/real_time_listener.h
     admin/shard_moves.h
     admin/recovery_steps.h
     admin/shard_recover.h

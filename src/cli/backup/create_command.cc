@@ -2,6 +2,7 @@
 
 #include "base/hash.h"
 #include "cli/backup/backup_report.h"
+#include "cli/backup/real_time_listener.h"
 #include "cli/commands.h"
 #include "cli/store/store_url.h"
 #include "codec/command/store_failure.h"
@@ -35,18 +36,16 @@ bool tie_to_parent_node() {
 }
 
 // Shows progress and enforces the rate limit.
-class BackupWatcher final : public backup::ProgressListener {
+class BackupWatcher final : public RealTimeListener {
  public:
   BackupWatcher(console::Progress& progress, double mb_per_second)
       : progress_(progress), mb_per_second_(mb_per_second) {}
 
-  std::int64_t now_ms() override { return client::now_ms(); }
   void report(const std::string& line) override {
     progress_.end();
     print_error(line);
   }
   void report_method(const std::string& line) override { report(line); }
-  void pause() override { std::this_thread::sleep_for(std::chrono::milliseconds(500)); }
 
   void on_rows(const backup::Manifest& point, std::size_t bytes) override {
     bytes_ += bytes;

@@ -2,6 +2,7 @@
 
 #include "cli/backup/backup_client.h"
 #include "cli/backup/point_rows.h"
+#include "cli/backup/real_time_listener.h"
 #include "cli/migrate/dump/dump_file.h"
 #include "cli/migrate/load/value_assembler.h"
 #include "cli/store/store_url.h"
@@ -26,7 +27,6 @@
 #include <filesystem>
 #include <set>
 #include <span>
-#include <thread>
 #include <utility>
 
 namespace ostraka::cli {
@@ -52,7 +52,7 @@ base::Status check_redis_forms(std::span<const model::KeyspaceRecord> keyspaces)
                                 console::printable(etcd->name), fmt::join(others, ",")));
 }
 
-class RdbExport final : public backup::ProgressListener {
+class RdbExport final : public RealTimeListener {
  public:
   RdbExport(const RdbExportRequest& request, std::string folder)
       : request_(request), folder_(std::move(folder)) {}
@@ -89,10 +89,8 @@ class RdbExport final : public backup::ProgressListener {
                        backup::format_timestamp(timestamp()), libraries.size(), notes, demands());
   }
 
-  std::int64_t now_ms() override { return client::now_ms(); }
   void report(const std::string& /*line*/) override {}
   void report_method(const std::string& /*line*/) override {}
-  void pause() override { std::this_thread::sleep_for(std::chrono::milliseconds(500)); }
   void on_rows(const backup::Manifest& /*point*/, std::size_t bytes) override {
     bytes_read_ += bytes;
     if (progress_.is_due()) {
