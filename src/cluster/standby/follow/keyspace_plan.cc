@@ -67,11 +67,14 @@ class KeyspacePlanner {
     if (role_.role != model::ClusterRole::standby || role_.pairing.pair != progress_.pair) {
       return base::fail(base::ErrorCode::stale_epoch, "this cluster's role has changed");
     }
-    if (tag_change_ids() || drop()) {
+    if (drop()) {
       return std::move(step_);
     }
     if (ends_drops) {
       replace_retired();
+      return std::move(step_);
+    }
+    if (tag_change_ids()) {
       return std::move(step_);
     }
     for (const FollowedKeyspace& source : catalog_.keyspaces) {
@@ -119,7 +122,7 @@ class KeyspacePlanner {
     return true;
   }
 
-  // Comes before any creation, because a new keyspace may have the name of a dropped one.
+  // Comes first, because a new keyspace may have the name of a dropped one.
   bool drop() {
     std::vector<model::KeyspaceId> dropped = progress_.discarded;
     std::erase_if(step_.parts, [&](const PartProgress& part) {
