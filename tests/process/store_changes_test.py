@@ -4,7 +4,8 @@ no plaintext without consent."""
 import sys
 import tempfile
 
-from backups import ask, create, create_keyspace, restore, running, wait_for_backups
+from backup_faults_test import break_restore
+from backups import ask, at, create, create_keyspace, restore, running, wait_for_backups
 from harness import Cluster, wait_until
 from nemesis_store import Store, store_warnings
 from program import FAILED, begin, end, order, tool
@@ -84,6 +85,16 @@ def check_restore(backup):
         ask(node, CHUNKS, ("SET", "note", "in use"))
         end(restore(backup, node), FAILED, "not empty")
         ask(node, CHUNKS, ("DEL", "note"))
+        break_restore(backup, node, "note", runs=True)
+        with node.client() as client:
+            client.select(CHUNKS)
+            for reply in client.pipeline([("GET", "note"), ("SET", "own", 1), ("DBSIZE",)]):
+                assert str(reply).startswith("LOADING"), reply
+        objects = ("ZCARD", "{objects}:index")
+        assert ask(node, CHUNKS, objects) != [0]
+        end(begin("backup", "abandon", *at(node)))
+        note, count = ask(node, CHUNKS, ("GET", "note"), objects)
+        assert note is None and count > 0
         end(restore(backup, node), 0, "left out")
         wait_until_flushed([node])
         node.stop()

@@ -20,6 +20,7 @@
 #include "gateway/resp/backup/backup_keys.h"
 #include "gateway/resp/script/stored_code.h"
 #include "gateway/resp/server_info.h"
+#include "port/chunk_store_keys.h"
 #include "storage/backup/part_engine.h"
 #include "storage/backup/settings.h"
 #include "storage/kv/dump.h"
@@ -154,6 +155,7 @@ class Restore {
   // Verifying may take hours, so the targets are closed before it.
   base::Status begin() {
     std::vector<std::uint32_t> databases;
+    // Nodes may reach their own chunk store through a load balancer, so they must stay ready.
     bool is_whole = options_.request.is_for_all() && keyspaces_.chunk_stores().empty();
     OSTRAKA_TRY(closure_.read());
     for (const backup::RestoredDatabase& restored : plan_) {
@@ -161,9 +163,12 @@ class Restore {
       const bool is_in_service =
           with_keys_.contains(number) && number < done_.first && !closure_.was_closed(number);
       is_whole = is_whole && !is_in_service;
-      if (!is_in_service && !is_etcd(restored) && !keyspaces_.chunk_stores().contains(number)) {
+      if (!is_in_service && !is_etcd(restored)) {
         databases.push_back(number);
       }
+    }
+    for (const std::uint32_t number : keyspaces_.chunk_stores()) {
+      databases.push_back(chunk_store::kServesStoreKeys + number);
     }
     if (is_whole) {
       databases.push_back(gateway::resp::kWholeClusterIsClosed);

@@ -5,6 +5,7 @@
 #include "cli/commands.h"
 #include "codec/cluster/directory.h"
 #include "codec/resp/resp_number.h"
+#include "port/chunk_store_keys.h"
 
 #include <fmt/format.h>
 
@@ -51,6 +52,24 @@ std::optional<std::uint64_t> database_in_marker(std::string_view note) {
   return codec::parse_resp_unsigned(note.substr(0, note.find(' ')));
 }
 
+// The objects of the cluster's own chunk store are not from the backup, and may be in use.
+base::Status delete_all_but_objects(BackupClient& client, std::uint32_t database) {
+  std::string cursor = "0";
+  do {
+    OSTRAKA_ASSIGN(const client::Reply page, client.call({"SCAN", cursor}, database));
+    if (page.items.size() != 2) {
+      return base::fail(base::ErrorCode::malformed, "the reply to SCAN");
+    }
+    for (const client::Reply& key : page.items[1].items) {
+      if (!chunk_store::is_store_key(key.text)) {
+        OSTRAKA_TRY(client.call({"UNLINK", key.text}, database));
+      }
+    }
+    cursor = page.items[0].text;
+  } while (cursor != "0");
+  return {};
+}
+
 base::Status discard_restore(BackupClient& client, bool keeps_keys) {
   OSTRAKA_ASSIGN(const client::Reply note, client.call({kBackupCommand, "RESTORING"}));
   OSTRAKA_ASSIGN(const auto listed, closed_databases(client));
@@ -83,7 +102,12 @@ base::Status discard_restore(BackupClient& client, bool keeps_keys) {
                             [database](const model::KeyspaceRecord& each) {
                               return each.database == database && !is_etcd(each);
                             });
-    if (exists && last.has_value() && database <= *last) {
+    if (!exists || !last.has_value() || database > *last) {
+      continue;
+    }
+    if (std::ranges::binary_search(closed, chunk_store::kServesStoreKeys + database)) {
+      OSTRAKA_TRY(delete_all_but_objects(client, database));
+    } else {
       OSTRAKA_TRY(client.call({"FLUSHDB"}, database));
     }
   }

@@ -2,12 +2,12 @@
 
 #include "cli/admin/admin_client.h"
 #include "cli/backup/etcd_loader.h"
-#include "cli/chunk_store/chunk_store.h"
 #include "cli/client/http_client.h"
 #include "cli/commands.h"
 #include "cluster/keyspace_settings/settings.h"
 #include "codec/command/cache_text.h"
 #include "model/replication_names.h"
+#include "port/chunk_store_keys.h"
 
 #include <fmt/format.h>
 

@@ -4,6 +4,7 @@
 #include "cli/chunk_store/connections.h"
 #include "cli/chunk_store/scripts.h"
 #include "cli/client/endpoint_list.h"
+#include "port/chunk_store_keys.h"
 
 #include <fmt/format.h>
 
@@ -235,15 +236,6 @@ base::Result<Options> parse_url(std::string_view url) {
 std::unique_ptr<port::ObjectStore> make_chunk_store(Options options) {
   OSTRAKA_ASSERT(!options.servers.empty(), "parse_url() has found an address");
   return std::make_unique<ChunkStore>(std::move(options));
-}
-
-bool is_store_key(std::string_view key) {
-  constexpr std::string_view kPrefix = "chunk:";
-  constexpr std::size_t kIdEnd = kPrefix.size() + 32;
-  return key == kIndexKey || key == kUploadsKey ||
-         (key.starts_with(kPrefix) &&
-          key.find_first_not_of("0123456789abcdef", kPrefix.size()) == kIdEnd &&
-          key[kIdEnd] == ':');
 }
 
 }  // namespace ostraka::chunk_store

@@ -37,7 +37,4 @@ struct Options {
 // Sends no request.
 [[nodiscard]] std::unique_ptr<port::ObjectStore> make_chunk_store(Options options);
 
-// Whether the key has the form of one in which a chunk store keeps objects.
-[[nodiscard]] bool is_store_key(std::string_view key);
-
 }  // namespace ostraka::chunk_store

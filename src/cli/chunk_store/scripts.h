@@ -8,10 +8,6 @@
 
 namespace ostraka::chunk_store {
 
-// The hash tag keeps both in one shard.
-inline constexpr std::string_view kIndexKey = "{objects}:index";
-inline constexpr std::string_view kUploadsKey = "{objects}:uploads";
-
 // ARGV: the upload, and the seconds that it may take.
 inline constexpr std::string_view kBeginScript = R"(
 return redis.call('ZADD', KEYS[2], 'NX', redis.call('TIME')[1] + ARGV[2], ARGV[1]))";

@@ -13,6 +13,7 @@
 #include "node/monitoring/unfinished_imports.h"
 #include "node/peers/peer_monitor.h"
 #include "node/redis/redis_server_info.h"
+#include "port/chunk_store_keys.h"
 #include "routing/leaderless/membership/layout.h"
 
 #include <fmt/format.h>
@@ -98,7 +99,9 @@ class HealthCheck {
         -ms_until(*last) > ((*health.backup_interval * 2) + kBackupGrace).as_milliseconds()) {
       add("backup_too_old", "", "The last complete backup is from {}.", codec::time_text(*last));
     }
-    if (node_.closed.is_whole_cluster()) {
+    // Only a restore of the whole cluster lists numbers beyond those of databases.
+    if (!node_.closed.numbers().empty() &&
+        node_.closed.numbers().back() >= chunk_store::kServesStoreKeys) {
       add("restore_unfinished", "", "A restore of the whole cluster has not finished.");
     } else if (!node_.closed.numbers().empty()) {
       add("restore_unfinished", "", "A restore of database {} has not finished.",

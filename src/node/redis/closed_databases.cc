@@ -4,6 +4,7 @@
 #include "codec/resp/resp_number.h"
 #include "gateway/resp/backup/backup_keys.h"
 #include "node/lifecycle/node_context.h"
+#include "port/chunk_store_keys.h"
 #include "port/task/wait.h"
 #include "routing/changes/id_tag.h"
 
@@ -42,7 +43,7 @@ port::Task<base::Status> set_closed_databases(NodeContext* node,
     cluster::DirectoryChange change;
     if (now.directory.settings.restoring != numbers) {
       // The cluster that was backed up may still run, and issue IDs later than the restore.
-      if (!numbers.empty() && numbers.back() == gateway::resp::kWholeClusterIsClosed) {
+      if (!numbers.empty() && numbers.back() >= chunk_store::kServesStoreKeys) {  // a whole restore
         changes::renew_id_tag(now.directory.settings, seed);
       }
       now.directory.settings.restoring = numbers;

@@ -1,8 +1,10 @@
 #include "gateway/resp/backup/closed_databases.h"
 
 #include "gateway/resp/database/databases.h"
+#include "port/chunk_store_keys.h"
 
 #include <algorithm>
+#include <cstdint>
 #include <optional>
 #include <vector>
 
@@ -10,10 +12,30 @@ namespace ostraka::gateway::resp {
 namespace {
 
 // At a Redis Cluster address, every keyspace has the number 0.
-bool is_closed_database(const ServerContext& server, const SelectedDatabase& database) {
+std::uint32_t own_number_of(const ServerContext& server, const SelectedDatabase& database) {
   const std::optional<KeyspaceNames> names = server.info.names_of(database.keyspace);
+  return names.has_value() ? names->database : database.number;
+}
+
+bool is_closed_database(const ServerContext& server, const SelectedDatabase& database) {
   return std::ranges::binary_search(server.info.closed_databases(),
-                                    names.has_value() ? names->database : database.number);
+                                    own_number_of(server, database));
+}
+
+bool uses_only_own_store(const ServerContext& server, const SelectedDatabase& database,
+                         const CommandSpec& spec, Arguments args) {
+  const KeyPositions keys = key_positions(spec, args);
+  if (keys.first == 0 || !std::ranges::binary_search(
+                             server.info.closed_databases(),
+                             chunk_store::kServesStoreKeys + own_number_of(server, database))) {
+    return false;
+  }
+  for (std::size_t i = keys.first; i <= keys.last; i = keys.next(i)) {
+    if (!chunk_store::is_store_key(args[i])) {
+      return false;
+    }
+  }
+  return true;
 }
 
 bool is_closed_number(const ServerContext& server, base::ByteView word) {
@@ -66,8 +88,8 @@ bool uses_closed_database(const ServerContext& server, const ClientState& client
   // After a queued SELECT, only EXEC can tell the database.
   const bool may_have_left =
       client.transaction.active && !client.transaction.queue.empty() && spec.id != CommandId::watch;
-  return (!may_have_left && is_keyspace_work(spec) &&
-          is_closed_database(server, client.database)) ||
+  return (!may_have_left && is_keyspace_work(spec) && is_closed_database(server, client.database) &&
+          !uses_only_own_store(server, client.database, spec, args)) ||
          reaches_closed_database(server, spec.id, args);
 }
 
