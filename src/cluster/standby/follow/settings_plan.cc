@@ -3,6 +3,7 @@
 #include "base/hash.h"
 #include "codec/cluster/access.h"
 #include "model/cache_lookup.h"
+#include "routing/changes/id_tag.h"
 
 #include <fmt/format.h>
 
@@ -13,6 +14,8 @@
 
 namespace ostraka::standby {
 namespace {
+
+using Parameters = std::map<std::string, std::string>;
 
 struct SettingDigests {
   std::set<std::uint64_t> before = {};
@@ -26,6 +29,30 @@ std::uint64_t user_digest(const std::string& name, const std::string& rules) {
 std::uint64_t limit_digest(std::uint32_t database, model::CacheLimit limit) {
   return base::hash64(
       fmt::format("limit {} {} {}", database, limit.bytes, static_cast<int>(limit.policy)));
+}
+
+std::uint64_t parameter_digest(const std::string& name, const std::string& value) {
+  return base::hash64(fmt::format("parameter {} {}", name, value));
+}
+
+// No command removes a parameter. Setting it to the primary's value makes it follow again.
+void plan_parameters(const ClientSettings& settings, SettingDigests& digests, Parameters& own) {
+  const auto is_copy = [&digests](const auto& parameter) {
+    return digests.before.contains(parameter_digest(parameter.first, parameter.second));
+  };
+  for (const auto& [name, value] : settings.parameters.value_or(Parameters())) {
+    const auto there = own.find(name);
+    if (name != changes::kIdTagParameter &&
+        (there == own.end() || there->second == value || is_copy(*there))) {
+      own[name] = value;
+      digests.after.insert(parameter_digest(name, value));
+    }
+  }
+  for (const auto& parameter : own) {
+    if (is_copy(parameter)) {
+      digests.after.insert(parameter_digest(parameter.first, parameter.second));
+    }
+  }
 }
 
 base::Status plan_users(const model::Directory& directory, const ClientSettings& settings,
@@ -73,6 +100,11 @@ base::Status plan_settings(const model::Directory& directory, const Progress& pr
   SettingDigests digests{.before = {copied.begin(), copied.end()}};
   digests.before.insert(settings.copied.begin(), settings.copied.end());
   OSTRAKA_TRY(plan_users(directory, settings, digests, change));
+  model::SettingsRecord own = directory.settings;
+  plan_parameters(settings, digests, own.parameters);
+  if (own != directory.settings) {
+    change.put(own);
+  }
   constexpr model::CacheLimit kNoLimit;
   for (const auto& [database, id] : local_caches(progress, catalog)) {
     const model::CacheRecord record = model::cache_record_of(directory, id);
@@ -91,6 +123,16 @@ base::Status plan_settings(const model::Directory& directory, const Progress& pr
   }
   copied.assign(digests.after.begin(), digests.after.end());
   return {};
+}
+
+bool plan_id_tag(const ClientSettings& primary, PairId pair, model::SettingsRecord& own) {
+  // A primary that sends no parameters has no tag.
+  if (changes::id_tag_in(own.parameters) !=
+      changes::id_tag_in(primary.parameters.value_or(Parameters()))) {
+    return false;
+  }
+  changes::renew_id_tag(own, base::hash64(fmt::format("{} {}", pair.id, pair.term)));
+  return true;
 }
 
 }  // namespace ostraka::standby
