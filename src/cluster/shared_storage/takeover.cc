@@ -55,12 +55,13 @@ port::Task<base::Status> Takeover::load(model::ShardId shard, unsigned lane) {
     if (checkpoint.bounds.upper != upper) {
       break;
     }
-    std::unique_ptr<port::WriteBatch> rows = parts_.engine.new_batch();
-    for (const kv::CheckpointRow& row : checkpoint.rows) {
-      rows->put(row.family, row.key, row.value);
-    }
+    const auto put_rows = [&checkpoint](port::WriteBatch& batch) {
+      for (const kv::CheckpointRow& row : checkpoint.rows) {
+        batch.put(row.family, row.key, row.value);
+      }
+    };
     status = parts_.store.load_checkpoint(shard, {checkpoint.index, checkpoint.term},
-                                          checkpoint.bounds, std::move(rows));
+                                          checkpoint.bounds, put_rows);
     if (status.has_value()) {
       parts_.log.write(LogLevel::info,
                        fmt::format("shard {}: no full replica responds, so this node continues "

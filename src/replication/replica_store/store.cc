@@ -61,8 +61,8 @@ std::vector<model::ShardId> Store::shards_needing_checkpoint() {
 
 base::Status Store::load_checkpoint(model::ShardId shard, replica::LogPosition position,
                                     const model::ShardBounds& bounds,
-                                    std::unique_ptr<port::WriteBatch> rows) {
-  return exclusive().log_only().load_checkpoint(shard, position, bounds, *rows);
+                                    const std::function<void(port::WriteBatch&)>& put_rows) {
+  return exclusive().log_only().load_checkpoint(shard, position, bounds, put_rows);
 }
 
 const std::string& Store::default_engine() const { return impl_->options().protocol_engine; }

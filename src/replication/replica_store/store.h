@@ -175,9 +175,10 @@ class Store final {
   [[nodiscard]] std::vector<model::ShardId> shards_needing_checkpoint();
   // Gives such a replica its state; it then applies the rest of its log. Errors: not_found (it no
   // longer needs one), snapshot_required (its log does not contain the checkpoint's entry), busy.
-  [[nodiscard]] base::Status load_checkpoint(model::ShardId shard, replica::LogPosition position,
-                                             const model::ShardBounds& bounds,
-                                             std::unique_ptr<port::WriteBatch> rows);
+  // After an error the replica has its former state.
+  [[nodiscard]] base::Status load_checkpoint(
+      model::ShardId shard, replica::LogPosition position, const model::ShardBounds& bounds,
+      const std::function<void(port::WriteBatch&)>& put_rows);
 
   // Errors: not_found.
   void examine_replica(model::ShardId shard,

@@ -145,6 +145,9 @@ TEST_F(TwoLayers, AFormerFullReplicaContinuesAfterItsTablesWereCollected) {
   machines_[1]->crash();
   boot(2, member());
   ASSERT_TRUE(run_until([this] { return machines_[2]->ready; }));
+  ASSERT_TRUE(run_until([this] { return of(2)->leads() && of(2)->lacks_table(); }));
+  ASSERT_TRUE(run_until([this] { return !of(2)->lacks_table(); }));
+  EXPECT_FALSE(of(2)->is_log_only()) << "it has dropped its data without loading the checkpoint";
   expect_all(kShared, 1, round + 1);
 }
 

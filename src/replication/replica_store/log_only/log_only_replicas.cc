@@ -9,6 +9,7 @@
 #include "replication/replica_store/snapshot/snapshot_bounds.h"
 
 #include <algorithm>
+#include <memory>
 
 namespace ostraka::store {
 namespace {
@@ -143,9 +144,9 @@ std::vector<model::ShardId> LogOnlyReplicas::shards_needing_checkpoint() {
   return shards;
 }
 
-base::Status LogOnlyReplicas::load_checkpoint(model::ShardId shard, replica::LogPosition position,
-                                              const model::ShardBounds& bounds,
-                                              port::WriteBatch& rows) {
+base::Status LogOnlyReplicas::load_checkpoint(
+    model::ShardId shard, replica::LogPosition position, const model::ShardBounds& bounds,
+    const std::function<void(port::WriteBatch&)>& put_rows) {
   if (!needs_checkpoint(shard)) {
     return base::fail(base::ErrorCode::not_found, "the replica needs no checkpoint");
   }
@@ -158,17 +159,21 @@ base::Status LogOnlyReplicas::load_checkpoint(model::ShardId shard, replica::Log
     return base::fail(base::ErrorCode::snapshot_required,
                       "the replica's log does not continue the checkpoint");
   }
-  if (!replica.is_log_only() && may_change_state(shard) &&
-      !replica.state_machine().freeze().has_value()) {
-    drop_data(replica);  // it then takes over like any log-only leader
-  }
-  if (!needs_checkpoint(shard) || !replica.is_log_only() || !may_change_state(shard) ||
-      !may_replace(context_, shard, bounds) ||
-      !replaced_by(context_, shard, bounds).merged.empty() ||
+  const ReplacedRanges replaced = replaced_by(context_, shard, bounds);
+  if (replica.state_machine().freeze().has_value() || !may_change_state(shard) ||
+      !may_replace(context_, shard, bounds) || !replaced.merged.empty() ||
       replica.write_out() != replica.applied()) {
     return base::fail(base::ErrorCode::busy, "the node's replicas are changing");
   }
-  OSTRAKA_TRY(context_.environment().engine.write(rows));
+  // One batch, so that a replica with data never gives it up without getting the checkpoint.
+  const std::unique_ptr<port::WriteBatch> batch = context_.environment().engine.new_batch();
+  if (!replica.is_log_only()) {
+    for (const port::FamilyRange& range : replaced.ranges) {
+      batch->remove_range(range.family, range.lower, range.upper);
+    }
+  }
+  put_rows(*batch);
+  OSTRAKA_TRY(context_.environment().engine.write(*batch));
   // The rows are not durable yet, so a restart may find either state. The log must continue both.
   context_.on_replaced(shard, std::min(position.index, context_.checkpoints().flushed(shard)));
   if (!replica.reload_state()) {

@@ -8,6 +8,7 @@
 
 #include "replication/replica_store/internal/context.h"
 
+#include <functional>
 #include <map>
 #include <memory>
 #include <vector>
@@ -29,9 +30,9 @@ class LogOnlyReplicas {
   [[nodiscard]] bool wants_snapshot(const replica::Replica& replica) const;
   // As in Store.
   [[nodiscard]] std::vector<model::ShardId> shards_needing_checkpoint();
-  [[nodiscard]] base::Status load_checkpoint(model::ShardId shard, replica::LogPosition position,
-                                             const model::ShardBounds& bounds,
-                                             port::WriteBatch& rows);
+  [[nodiscard]] base::Status load_checkpoint(
+      model::ShardId shard, replica::LogPosition position, const model::ShardBounds& bounds,
+      const std::function<void(port::WriteBatch&)>& put_rows);
 
  private:
   struct Watched {
