@@ -71,6 +71,7 @@ ShardAgent::ShardAgent(const Parts& parts, Listener& listener)
                 cluster_version_setting(parts.store)),
       retention_({parts.executor, parts.store, router_, directory_},
                  retention_setting(parts.store)),
+      fences_({parts.executor, parts.store, router_, directory_}, open_fence_setting(parts.store)),
       recovery_responder_(parts.executor, parts.store, parts.wal, parts.self.node),
       frozen_(
           {.executor = parts.executor,
@@ -136,6 +137,7 @@ void ShardAgent::on_role(model::ShardId shard) {
   reports_.on_change(shard);
   versions_.on_role(shard);
   retention_.on_role(shard);
+  fences_.on_role(shard);
 }
 
 void ShardAgent::on_split(model::ShardId shard, model::ShardId child) {
@@ -197,6 +199,7 @@ void ShardAgent::tick() {
     route();
   }
   retention_.tick();
+  fences_.tick();
   shared_storage_->tick();
   // Otherwise each replica would conclude that its primary has failed.
   if (!replicas_.is_ignoring_messages()) {
@@ -277,6 +280,7 @@ void ShardAgent::route(const std::optional<model::ShardBounds>& reported) {
   } else {
     checkpoints_.on_directory(*read);
     retention_.on_directory(read->directory);
+    fences_.on_directory(read->directory);
     primary_configs_.on_directory(read->directory);
     listener_.on_directory(read->directory);
     reports_.begin();

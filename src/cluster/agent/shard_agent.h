@@ -177,6 +177,7 @@ class ShardAgent {
   DivergedReplicas diverged_;
   ShardReconciler versions_;
   ShardReconciler retention_;
+  ShardReconciler fences_;
   RecoveryResponder recovery_responder_;
   FrozenShards frozen_;
   std::unique_ptr<SharedStorageService> shared_storage_;

@@ -2,6 +2,7 @@
 
 #include "cluster/directory/change_stream_definition.h"
 #include "codec/changes/change_log.h"
+#include "codec/cluster/migration_fence.h"
 #include "codec/command/operation.h"
 #include "codec/txn/mvcc.h"
 #include "codec/txn/read_steps.h"
@@ -10,6 +11,7 @@
 
 #include <algorithm>
 #include <map>
+#include <set>
 #include <utility>
 
 namespace ostraka::cluster {
@@ -144,6 +146,53 @@ class RetentionSetting final : public ShardSetting {
   std::uint64_t revision_ = 0;
 };
 
+// The directory may be stale. Its version lies above the epochs of the migrations that it shows as
+// ended, and below those of all later ones, which therefore fence out the correction.
+class OpenFenceSetting final : public ShardSetting {
+ public:
+  explicit OpenFenceSetting(store::Store& store) : store_(store) {}
+
+  // The full check finds a fence that a new leader had not applied yet.
+  [[nodiscard]] Policy policy() const override {
+    return {.full_check_interval = base::Duration::seconds(5)};
+  }
+
+  void follow(const model::Directory& directory) override {
+    version_ = local_directory_version(*store_.find(model::kMetaShard));
+    serving_.clear();
+    for (const model::KeyspaceRecord& keyspace : directory.keyspaces) {
+      if (keyspace.phase == model::MigrationPhase::serving && keyspace.progress.empty()) {
+        serving_.insert(keyspace.id);
+      }
+    }
+  }
+
+  [[nodiscard]] std::vector<model::ShardId> shards() const override { return store_.shards(); }
+
+  [[nodiscard]] Correction correction_for(model::ShardId /*shard*/,
+                                          replica::Replica& leader) const override {
+    const kv::StateMachine& state = leader.state_machine();
+    const std::optional<model::ShardBounds>& bounds = state.bounds();
+    if (!bounds.has_value() || !serving_.contains(bounds->keyspace) ||
+        state.fenced_by(bounds->keyspace).value_or(version_) >= version_) {
+      return Nothing();
+    }
+    if (leader.cluster_version() < model::kClusterVersionReopening) {
+      return Later();
+    }
+    return Write{codec::set_fence_command(bounds->keyspace, bounds->lower,
+                                          {.state = codec::FenceState::open,
+                                           .epoch = version_,
+                                           .attempt = version_,
+                                           .continuity = codec::FenceContinuity::reopens})};
+  }
+
+ private:
+  store::Store& store_;
+  std::set<model::KeyspaceId> serving_;
+  std::uint64_t version_ = 0;
+};
+
 }  // namespace
 
 std::unique_ptr<ShardSetting> cluster_version_setting(store::Store& store) {
@@ -152,6 +201,10 @@ std::unique_ptr<ShardSetting> cluster_version_setting(store::Store& store) {
 
 std::unique_ptr<ShardSetting> retention_setting(store::Store& store) {
   return std::make_unique<RetentionSetting>(store);
+}
+
+std::unique_ptr<ShardSetting> open_fence_setting(store::Store& store) {
+  return std::make_unique<OpenFenceSetting>(store);
 }
 
 }  // namespace ostraka::cluster

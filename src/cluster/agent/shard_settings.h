@@ -18,4 +18,9 @@ namespace ostraka::cluster {
 // retention too. The stream then continues if the database is in the meta shard, or returns there.
 [[nodiscard]] std::unique_ptr<ShardSetting> retention_setting(store::Store& store);
 
+// An open migration fence in each shard of a keyspace that is not migrating. A shard may have been
+// recovered from a replica that missed the opening, and no migration is left to repeat that.
+// follow() must get the directory that the local meta shard has at that moment.
+[[nodiscard]] std::unique_ptr<ShardSetting> open_fence_setting(store::Store& store);
+
 }  // namespace ostraka::cluster

@@ -332,6 +332,13 @@ const std::optional<model::ShardFreeze>& StateMachine::freeze() const {
   return impl_->state.meta.merge.freeze;
 }
 
+std::optional<std::uint64_t> StateMachine::fenced_by(model::KeyspaceId keyspace) const {
+  const MigrationFence* const fence = impl_->state.fences.find(keyspace);
+  return fence != nullptr && (fence->marks() || fence->state == codec::FenceState::filling)
+             ? std::optional(fence->epoch)
+             : std::nullopt;
+}
+
 void StateMachine::relinquish_keys() { impl_->state.relinquish_keys(); }
 
 void StateMachine::put_absorbed(port::WriteBatch& batch) const {

@@ -164,6 +164,8 @@ class StateMachine {
   [[nodiscard]] bool is_log_only() const;
   // Set while the shard is frozen for a merge, and after it was absorbed.
   [[nodiscard]] const std::optional<model::ShardFreeze>& freeze() const;
+  // The epoch of the migration that has left the keyspace's fence leaving, closed or filling.
+  [[nodiscard]] std::optional<std::uint64_t> fenced_by(model::KeyspaceId keyspace) const;
   // The left neighbour on this engine now owns the keys. Sessions still answer retries.
   void relinquish_keys();
   // Writes the absorbed flag again, because the neighbour's write may never reach the engine.

@@ -80,6 +80,7 @@ class RecoveredTarget : public PrepareWorldTest {
   struct Loss {
     std::array<std::size_t, 2> gone;
     std::size_t behind;
+    model::ShardId shard;
   };
 
   void SetUp() override {
@@ -120,14 +121,16 @@ class RecoveredTarget : public PrepareWorldTest {
         if (std::ranges::count_if(shards, [&](const model::ShardRecord& each) {
               return has(each, replica_node(0)) && has(each, replica_node(1));
             }) == 1) {
-          return Loss{.gone = {replica_node(0), replica_node(1)}, .behind = replica_node(2)};
+          return Loss{.gone = {replica_node(0), replica_node(1)},
+                      .behind = replica_node(2),
+                      .shard = shard.id};
         }
       }
     }
     return std::nullopt;
   }
 
-  void lose(const Loss& loss) {
+  virtual void lose(const Loss& loss) {
     for (const std::size_t i : loss.gone) {
       fabric_.partition(machines_[i]->name, machines_[loss.behind]->name);
     }
@@ -174,6 +177,30 @@ TEST_F(RecoveredTarget, IsFilledAgainByARunThatWouldGoOnWhereTheLastOneEnded) {
   ASSERT_TRUE(run_until([this] { return log().count("was interrupted") > 0; }));
   recover();
   expect_all_keys();
+}
+
+// The third replica has missed the opening instead, and the two are lost after the migration.
+class RecoveredAfterTheSwitch : public RecoveredTarget {
+ protected:
+  void lose(const Loss& loss) override {
+    ASSERT_TRUE(run_until([&] {
+      replica::Replica* const behind = machines_[loss.behind]->node->store()->find(loss.shard);
+      return behind != nullptr &&
+             behind->state_machine().fenced_by(map().database(0)->id).has_value();
+    }));
+    for (const std::size_t i : loss.gone) {
+      fabric_.partition(machines_[i]->name, machines_[loss.behind]->name);
+    }
+    ASSERT_TRUE(await_end_of_move());
+    for (const std::size_t i : loss.gone) {
+      machines_[i]->crash();
+    }
+  }
+};
+
+TEST_F(RecoveredAfterTheSwitch, OpensItsFence) {
+  recover();
+  EXPECT_TRUE(run_until([this] { return say(0, "MSET a 5 b 6 c 7 d 8") == "OK"; }));
 }
 
 }  // namespace
