@@ -3,6 +3,7 @@
 #include "cluster/controller/lost_shards.h"
 #include "cluster/json_fields.h"
 #include "cluster/json_text.h"
+#include "cluster/migration/migration_records.h"
 #include "cluster/rpc/admin_service.h"
 #include "cluster/version_check.h"
 #include "model/cluster_version.h"
@@ -47,6 +48,12 @@ model::ShardRecord successor_of(const model::ShardRecord& old,
         model::initial_primary_config(old.primary_config->rules, {alone}))};
   }
   return successor;
+}
+
+// The target of a cancelled copy is dropped once its source is repaired.
+bool is_needed(const model::Directory& directory, const model::ShardRecord& shard) {
+  const model::KeyspaceRecord* const keyspace = record_with_id(directory, shard.bounds.keyspace);
+  return keyspace == nullptr || !is_abandoned_target(directory, *keyspace);
 }
 
 void add_stalled(const std::string& answer, const std::string& node, Json& stalled) {
@@ -114,8 +121,8 @@ base::Result<ShardRecovery::Search> ShardRecovery::parse_request(
   }
   for (const model::ShardRecord& shard : now.directory.shards) {
     const auto at = std::ranges::find(cluster_info.shards, shard.id, &ShardInfo::id);
-    const bool is_meant =
-        named.empty() || std::ranges::find(named, shard.id.value()) != named.end();
+    const bool is_meant = named.empty() ? is_needed(now.directory, shard)
+                                        : std::ranges::find(named, shard.id.value()) != named.end();
     if (is_meant && search.shards.size() < kShardsMax && !is_recovered(now.directory, shard.id) &&
         at != cluster_info.shards.end() && at->leader.is_none()) {
       search.shards.push_back(shard);

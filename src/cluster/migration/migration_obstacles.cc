@@ -34,6 +34,26 @@ std::string wait_text(codec::MigrationWait wait) {
   return {};
 }
 
+std::string cancellation_text(const model::KeyspaceRecord& keyspace, model::ShardId unavailable,
+                              const placement::ClusterInfo& cluster_info) {
+  if (is_switching(keyspace.phase)) {
+    return fmt::format(
+        "shard {} is unavailable, so the change is completed if the copy has all keys, and "
+        "cancelled otherwise",
+        unavailable.value());
+  }
+  std::string text = fmt::format(
+      "the change is cancelled, but shard {} is unavailable: start its nodes, or run 'ostraka "
+      "shard recover' if they are lost",
+      unavailable.value());
+  const auto copy = std::ranges::find(cluster_info.keyspaces, keyspace.succession.target,
+                                      &model::KeyspaceRecord::id);
+  if (copy != cluster_info.keyspaces.end() && is_migrating(*copy)) {
+    text += fmt::format("; the unfinished copy is kept as '{}' until then", copy->name);
+  }
+  return text;
+}
+
 }  // namespace
 
 std::set<model::ShardId> unavailable_shards(const placement::ClusterInfo& cluster_info,
@@ -86,12 +106,8 @@ std::string obstacle_text(const model::KeyspaceRecord& keyspace,
   const std::set<model::ShardId> sources = unavailable_shards(
       cluster_info, is_source(keyspace.phase) ? keyspace.id : model::KeyspaceId());
   if (progress->is_rolled_back) {
-    return sources.empty()
-               ? std::string()
-               : fmt::format(
-                     "the change is cancelled, but shard {} is unavailable: start its nodes, or "
-                     "run 'ostraka shard recover' if they are lost",
-                     sources.begin()->value());
+    return sources.empty() ? std::string()
+                           : cancellation_text(keyspace, *sources.begin(), cluster_info);
   }
   const std::string cancel = fmt::format("run 'ostraka keyspace alter {} --cancel'", keyspace.name);
   const std::set<model::ShardId> targets = unavailable_shards(

@@ -64,6 +64,11 @@ const model::KeyspaceRecord* migration_of(const model::Directory& directory,
   return is_migrating(keyspace) && owner != directory.keyspaces.end() ? &*owner : nullptr;
 }
 
+bool is_abandoned_target(const model::Directory& directory, const model::KeyspaceRecord& keyspace) {
+  const model::KeyspaceRecord* const owner = migration_of(directory, keyspace);
+  return owner != nullptr && is_cancelled(*owner) && !is_source(keyspace.phase);
+}
+
 model::KeyspaceRecord hidden_for(const model::KeyspaceRecord& owner, model::KeyspaceRecord keyspace,
                                  model::MigrationPhase phase) {
   OSTRAKA_ASSERT(!is_hidden(owner), "the owner has the database's name");

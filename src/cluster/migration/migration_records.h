@@ -35,6 +35,10 @@ namespace ostraka::cluster {
 [[nodiscard]] const model::KeyspaceRecord* migration_of(const model::Directory& directory,
                                                         const model::KeyspaceRecord& keyspace);
 
+// The keyspace is the target of a cancelled migration, and is dropped when the cancellation ends.
+[[nodiscard]] bool is_abandoned_target(const model::Directory& directory,
+                                       const model::KeyspaceRecord& keyspace);
+
 // Makes `keyspace` a hidden keyspace of the database that `owner` serves. Its name gets a character
 // that the name of no other keyspace has.
 [[nodiscard]] model::KeyspaceRecord hidden_for(const model::KeyspaceRecord& owner,

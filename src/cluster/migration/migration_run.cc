@@ -486,7 +486,10 @@ base::Result<DirectoryChange> MigrationRun::change_of(ReadDirectory& now, Writin
   DirectoryChange change;
   if (what == Writing::cancel) {
     change.put(as_cancelled(*found));
-    release_target(now.directory, *found, change);
+    // A copy may have all that is left of an unavailable source shard.
+    if (progress_.is_replacement || parts_.outage_of(source()).unavailable.empty()) {
+      release_target(now.directory, *found, change);
+    }
     return change;
   }
   if (what == Writing::drop) {

@@ -6,6 +6,7 @@
 #include "cluster/directory/conversion_definition.h"
 #include "cluster/directory/definition_fields.h"
 #include "cluster/keyspace_settings/settings.h"
+#include "cluster/migration/migration_obstacles.h"
 #include "cluster/migration/migration_records.h"
 #include "cluster/placement/placement.h"
 #include "cluster/shared_storage/store_definition.h"
@@ -123,8 +124,9 @@ base::Result<const KeyspaceRecord*> find_replacement(const model::Directory& dir
   if (found->database < router::kDefaultDatabases) {
     return invalid_field("databases 0 to 15 keep their numbers, so they cannot replace a keyspace");
   }
-  if (is_hidden(*found) &&
-      (found->phase != MigrationPhase::replaced || database_of(*found) != replaced.database)) {
+  const bool is_content =
+      found->phase == MigrationPhase::replaced || cluster::is_abandoned_target(directory, *found);
+  if (is_hidden(*found) && (!is_content || database_of(*found) != replaced.database)) {
     return invalid_field(fmt::format("'{}' is no earlier content of '{}'", name, replaced.name));
   }
   if (!found->progress.empty()) {
@@ -142,6 +144,17 @@ void keep_size_limit(const model::Directory& directory, const KeyspaceRecord& re
     kept.version = std::max(kept.version, own.version) + 1;
     change.put(kept);
     change.remove(own.id);
+  }
+}
+
+// The copy of a cancelled change may have keys that no other keyspace has.
+void keep_abandoned_target(model::Directory& directory, const KeyspaceRecord& replaced,
+                           cluster::DirectoryChange& change) {
+  const KeyspaceRecord* const copy = cluster::record_with_id(directory, replaced.succession.target);
+  if (copy != nullptr && copy->phase == MigrationPhase::filling) {
+    change.put(cluster::hidden_for(replaced, *copy, MigrationPhase::replaced));
+  } else {
+    cluster::release_target(directory, replaced, change);
   }
 }
 
@@ -208,8 +221,14 @@ base::Result<KeyspacePlan> plan_cancellation(const RequestContext& context,
     return plan_of_source(keyspace, keyspace);
   }
   KeyspaceRecord record = cluster::as_cancelled(keyspace);
-  if (keyspace.phase == MigrationPhase::handing_back && !cluster::is_converting(keyspace)) {
-    // The meta shard may serve already, which only the next run can tell.
+  const bool may_be_only_copy =
+      cluster::is_source(keyspace.phase) && !progress->is_replacement &&
+      !cluster::unavailable_shards(context.parts().controller.cluster_info_of(directory),
+                                   keyspace.id)
+           .empty();
+  if (keyspace.phase == MigrationPhase::handing_back &&
+      (!cluster::is_converting(keyspace) || may_be_only_copy)) {
+    // The meta shard may serve already, or the copy may be complete. Only the next run can tell.
     progress->epoch = 0;
     progress->is_rolled_back = true;
     record.phase = keyspace.phase;
@@ -218,7 +237,7 @@ base::Result<KeyspacePlan> plan_cancellation(const RequestContext& context,
   KeyspacePlan plan = plan_of_source(record, record);
   plan.change.set_frees_space();  // the copy may have filled the disks
   plan.change.put(record);
-  if (can_reopen) {
+  if (can_reopen && !may_be_only_copy) {
     cluster::release_target(directory, keyspace, plan.change);
   }
   return plan;
@@ -260,7 +279,9 @@ base::Result<KeyspacePlan> plan_replacement(const RequestContext& context,
   // A cancellation restores the name from this.
   hidden.name = fmt::format("{}~{}", as_served(target).name, target.id.value());
   plan.change.put(hidden);
-  cluster::release_target(directory, replaced, plan.change);  // of a cancelled copy
+  if (replaced.succession.target != target.id) {
+    keep_abandoned_target(directory, replaced, plan.change);
+  }
   keep_size_limit(directory, replaced, *found, plan.change);
   if (!is_hidden(*found)) {
     cluster::remove_hidden_keyspaces(directory, found->database, plan.change);

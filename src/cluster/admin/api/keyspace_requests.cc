@@ -181,7 +181,7 @@ port::Task<Reply> drop_keyspace(RequestContext* context, std::string body,
   }
   OSTRAKA_CO_TRY(check_may_drop(now.directory, *keyspace));
   if (const model::KeyspaceRecord* const owner = cluster::migration_of(now.directory, *keyspace);
-      owner != nullptr && owner != keyspace) {
+      owner != nullptr && owner != keyspace && !cluster::is_cancelled(*owner)) {
     co_return base::fail(base::ErrorCode::invalid_argument,
                          fmt::format("'{}' is the target of a running change: cancel that with "
                                      "'ostraka keyspace alter {} --cancel'",

@@ -125,9 +125,7 @@ port::Task<Reply> replace_lost_shards(RequestContext* context, std::string body,
                         std::bind_front(&cluster::Controller::silence_duration, &controller)));
   // The target of a cancelled copy is about to be dropped, and may have no checkpoint.
   std::erase_if(lost, [&now](const cluster::LostShard& each) {
-    const model::KeyspaceRecord& keyspace = keyspace_of_lost(now.directory, each);
-    const model::KeyspaceRecord* const owner = cluster::migration_of(now.directory, keyspace);
-    return owner != nullptr && cluster::is_cancelled(*owner) && !cluster::is_source(keyspace.phase);
+    return cluster::is_abandoned_target(now.directory, keyspace_of_lost(now.directory, each));
   });
   OSTRAKA_CO_ASSIGN(StoreSearch search, search_for_lost(now.directory, lost, request));
   OSTRAKA_CO_ASSIGN(cluster::StoreSurvey survey, co_await await_search(context, std::move(search)));

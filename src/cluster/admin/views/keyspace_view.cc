@@ -39,10 +39,10 @@ std::string joined(const std::vector<std::string>& names) {
 
 Json view_of_move(const model::KeyspaceRecord& keyspace, const codec::MigrationProgress& progress) {
   const char* step = progress.pass == 0 ? "copying" : "catching up";
-  if (progress.is_rolled_back || keyspace.phase == model::MigrationPhase::serving) {
+  if (cluster::is_switching(keyspace.phase)) {
+    step = "switching";  // a cancellation is only a request so far
+  } else if (progress.is_rolled_back || keyspace.phase == model::MigrationPhase::serving) {
     step = "clearing up";
-  } else if (cluster::is_switching(keyspace.phase)) {
-    step = "switching";
   }
   const bool is_converting = cluster::is_converting(keyspace);
   const bool ends_unsharded =

@@ -193,6 +193,70 @@ TEST_F(Conversion, CanBeCancelledAtAnyStepOfTheCutover) {
   EXPECT_GE(cancelled, 3);
 }
 
+// Database 18 has one replica, on the controller's node, and is copied to three.
+class ConversionOfALostShard : public Conversion {
+ protected:
+  void SetUp() override {
+    Conversion::SetUp();
+    lost_ = create_lone();
+    survivor_ = (lost_ + 1) % 3;
+    post(0, "leader/transfer", R"({"to":")" + machines_[lost_]->name + R"("})");
+    ASSERT_TRUE(run_until([this] { return leader() == lost_; }));
+    ASSERT_THAT(pipeline(survivor_, {"SELECT 18", "SET a only"}), Each("OK"));
+  }
+  std::string change(const std::string& verb, const std::string& fields) {
+    return post(*leader(), "keyspace/" + verb, change_of("lone", fields));
+  }
+  std::string show_lone() { return post(*leader(), "keyspace/show", R"({"name":"lone"})"); }
+  void lose_and_cancel() {
+    machines_[lost_]->crash();
+    ASSERT_TRUE(run_until(
+        [this] { return leader().has_value() && show_lone().contains("is unavailable"); }));
+    ASSERT_THAT(change("alter", R"("cancel":true)"), HasSubstr(" 200 "));
+  }
+  bool serves_key() {
+    return run_until([this] { return say(survivor_, "GET a") == "only"; }, Duration::seconds(90));
+  }
+
+  std::size_t lost_ = 0;
+  std::size_t survivor_ = 0;
+};
+
+TEST_F(ConversionOfALostShard, ACancelledCopyIsKeptAndCanReplaceIt) {
+  for (int i = 0; i < 3; ++i) {
+    ASSERT_EQ(say(survivor_, set_long_string(fmt::format("b{}", i), 300'001)), "OK");
+  }
+  ASSERT_THAT(change("alter", kSlowCopy + std::string(R"(,"replicas":3)")), HasSubstr(" 200 "));
+  ASSERT_TRUE(run_until([this] { return !show_lone().contains(R"("keys":0)"); }));
+  const std::string copy = map().keyspace(map().database(18)->succession.target)->name;
+  lose_and_cancel();
+  ASSERT_THAT(show_lone(), HasSubstr("is kept as '" + copy));
+  wait(Duration::seconds(31));  // the node may be removed only after this silence
+  ASSERT_THAT(post(*leader(), "member/remove", R"({"name":")" + machines_[lost_]->name + R"("})"),
+              HasSubstr(" 200 "));
+  ASSERT_THAT(change("replace", R"("with":")" + copy + '"'), HasSubstr(" 200 "));
+  EXPECT_TRUE(serves_key());
+}
+
+TEST_F(ConversionOfALostShard, ACompleteCopyServesDespiteACancellation) {
+  slow_links();
+  ASSERT_THAT(change("alter", R"("partition":"slots","shards":1,"replicas":3)"),
+              HasSubstr(" 200 "));
+  ASSERT_TRUE(run_until(
+      [this] { return map().database(18)->phase == model::MigrationPhase::handing_back; }));
+  const model::KeyspaceId target = map().database(18)->succession.target;
+  const model::ShardId shard = map().shards(target).front().id;
+  const auto has_opened = [&](const auto& machine) {
+    replica::Replica* const replica =
+        machine->node == nullptr ? nullptr : machine->node->store()->find(shard);
+    return replica != nullptr && replica->leads() &&
+           !replica->state_machine().fenced_by(target).has_value();
+  };
+  ASSERT_TRUE(run_until([&] { return std::ranges::any_of(machines_, has_opened); }));
+  lose_and_cancel();
+  EXPECT_TRUE(serves_key());
+}
+
 TEST_F(Conversion, WaitsAndSaysWhyWhileALargeKeyIsRenamed) {
   fill_large_hash();
   slow_links();
