@@ -46,7 +46,15 @@ def check_replacement_of_a_lost_shard(folder):
         end(create(folder, lost))
         node = lose(cluster, lost)
         end(restore(folder, node, "--keyspace", "orders", "--as", "restored"))
-        said = order(node, "keyspace", "replace", "orders", "--with", "restored")
+        replace = ("keyspace", "replace", "orders", "--with", "restored")
+
+        def advice():
+            refused = tool(node, *replace)  # it is cancelled if the node's silence is still short
+            assert refused.returncode != 0, "a shard that may be partitioned was left open"
+            return re.search(r"for good and run 'ostraka ([^']*)'", refused.stderr)
+        removal = shlex.split(wait_until(advice, "the advice")[1])
+        wait_until(lambda: tool(node, *removal).returncode == 0, "30 s of silence", 120)
+        said = order(node, *replace)
         check_keys(node, ORDERS)
         order(node, "keyspace", "drop", re.search(r"orders~\d+", said)[0], "--yes")
         check_keys(node, ORDERS)

@@ -80,6 +80,10 @@ ShardOutage outage_of(const model::Directory& directory, const placement::Cluste
     return member_with_id(cluster_info, node) == nullptr ||
            silence(node) >= std::min(kSilenceOfLoss, dead_after);
   };
+  const auto is_silent_member = [&cluster_info](model::NodeId node) {
+    const placement::NodeInfo* const member = member_with_id(cluster_info, node);
+    return member != nullptr && !member->alive;
+  };
   ShardOutage outage{.unavailable = unavailable_shards(cluster_info, keyspace)};
   for (const model::ShardRecord& shard : directory.shards) {
     if (!outage.unavailable.contains(shard.id)) {
@@ -91,9 +95,29 @@ ShardOutage outage_of(const model::Directory& directory, const placement::Cluste
                                    std::ranges::all_of(shard.primary_config->backups, is_gone)
                              : 2 * gone >= std::ssize(shard.replica_nodes)) {
       outage.lost.insert(shard.id);
+      if (std::ranges::none_of(shard.replica_nodes, is_silent_member, &model::ReplicaNode::node)) {
+        outage.removed.insert(shard.id);
+      }
     }
   }
   return outage;
+}
+
+model::NodeId absent_holder(const placement::ClusterInfo& cluster_info,
+                            model::KeyspaceId keyspace) {
+  const std::set<model::ShardId> unavailable = unavailable_shards(cluster_info, keyspace);
+  for (const placement::ShardInfo& shard : cluster_info.shards) {
+    if (!unavailable.contains(shard.id)) {
+      continue;
+    }
+    for (const placement::ReplicaInfo& replica : shard.replicas) {
+      const placement::NodeInfo* const member = member_with_id(cluster_info, replica.node);
+      if (member != nullptr && member->away) {
+        return replica.node;
+      }
+    }
+  }
+  return {};
 }
 
 std::string obstacle_text(const model::KeyspaceRecord& keyspace,
@@ -118,8 +142,9 @@ std::string obstacle_text(const model::KeyspaceRecord& keyspace,
   }
   if (!sources.empty() && progress->is_replacement) {
     return fmt::format(
-        "shard {} is unavailable, and is left behind once its nodes have been silent for {} s",
-        sources.begin()->value(), kSilenceOfLoss.as_milliseconds() / 1000);
+        "shard {} is unavailable: start its nodes, or stop them for good and remove them with "
+        "'ostraka node remove NAME --force'",
+        sources.begin()->value());
   }
   if (!sources.empty()) {
     return fmt::format("shard {} is unavailable: start its nodes, or {}", sources.begin()->value(),

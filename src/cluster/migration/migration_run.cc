@@ -132,8 +132,9 @@ port::Task<base::Status> MigrationRun::run() {
   }
   if (is_switching(phase_)) {
     const bool is_target_lost = !parts_.outage_of(target()).lost.empty();
+    const ShardOutage outage = parts_.outage_of(source());
     if (progress_.is_rolled_back || is_target_lost ||
-        (!progress_.is_replacement && !parts_.outage_of(source()).lost.empty())) {
+        (progress_.is_replacement ? outage.lost != outage.removed : !outage.lost.empty())) {
       co_return co_await leave_cutover(is_target_lost);
     }
   }
@@ -147,24 +148,25 @@ port::Task<base::Status> MigrationRun::run() {
   co_return co_await (is_complete ? switch_over() : restart_copy());
 }
 
-// The source's data is given up anyway, so its lost shards need not close.
+// Only a shard whose nodes the operator has removed need not close. Silence does not tell a lost
+// node from one that serves clients beyond a partition.
 port::Task<base::Status> MigrationRun::replace() {
   const ShardOutage outage = parts_.outage_of(source());
-  if (outage.lost != outage.unavailable || !parts_.outage_of(target()).unavailable.empty()) {
+  if (outage.removed != outage.unavailable || !parts_.outage_of(target()).unavailable.empty()) {
     co_return base::fail(base::ErrorCode::busy, "a shard is unavailable");
   }
   if (database_ < router::kDefaultDatabases) {
     // A cancelled copy may have left keys there.
     OSTRAKA_CO_TRY(co_await set_fences(meta_shard(), FenceState::vacated, 0));
   }
-  OSTRAKA_CO_TRY(co_await close_source(outage.lost));
+  OSTRAKA_CO_TRY(co_await close_source(outage.removed));
   co_return co_await switch_over();
 }
 
 // The cutover was cancelled or lacks a shard. A complete copy is better than a source without that
 // shard, and an open meta shard may already have served a gateway that has no directory yet.
 port::Task<base::Status> MigrationRun::leave_cutover(bool is_target_lost) {
-  if (!is_target_lost) {
+  if (!is_target_lost && !progress_.is_replacement) {
     OSTRAKA_CO_ASSIGN(const KeyspaceFences to,
                       co_await set_fences(target(), FenceState::filling, 1));
     if (to.is_any_open && (!to.is_any_invalidated || target() == meta_shard())) {

@@ -24,7 +24,8 @@
 // run only finishes the switch. FLUSHDB, SWAPDB or unsafe recovery of a shard invalidates the copy,
 // which then restarts. An operator can cancel the migration until the target has the database's
 // name: the source's fences then reopen. A run does so itself if a shard is lost in step 4 or 5. A
-// replacement, and a switch that has begun, leave a lost source shard behind instead.
+// switch that has begun leaves a lost source shard behind instead. So does a replacement, if the
+// shard's nodes were removed.
 //
 // Threads: one reactor. A run may be cancelled at any step.
 #pragma once

@@ -172,6 +172,7 @@ class LossDrill {
                                    ? world_.leader()
                                    : nodes[world_.prng().below(nodes.size())];
     lost_ = world_.machine(victim).node()->id();
+    lost_name_ = victim;
     world_.note("drill: " + victim + " is lost");
     world_.remove_machine(victim);
   }
@@ -245,6 +246,7 @@ class LossDrill {
         return;
       }
     }
+    ask("member/remove", {{"name", lost_name_}});
     if (ask("keyspace/replace", {{"name", name_}, {"with", create_copy()}}).status == kOk) {
       world_.mark("drill_replaced");
     }
@@ -259,6 +261,7 @@ class LossDrill {
   std::string replacement_;
   std::uint32_t copies_ = 0;
   model::NodeId lost_;
+  std::string lost_name_;
   std::string advice_;
   std::vector<std::string> exposed_;  // the keys of the shards that were recovered
 };

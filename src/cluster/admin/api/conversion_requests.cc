@@ -135,6 +135,19 @@ base::Result<const KeyspaceRecord*> find_replacement(const model::Directory& dir
   return &*found;
 }
 
+base::Status check_can_close(const RequestContext& context, const model::Directory& directory,
+                             const KeyspaceRecord& replaced) {
+  const model::NodeId absent =
+      cluster::absent_holder(context.parts().controller.cluster_info_of(directory), replaced.id);
+  if (absent.is_none()) {
+    return {};
+  }
+  return invalid_field(fmt::format(
+      "'{0}' does not answer, and may still serve a shard of '{1}' to its own clients: start it, "
+      "or stop it for good and run 'ostraka node remove {0} --force'",
+      context.name_of(absent), replaced.name));
+}
+
 // The shards of the replacement ignore a version below that of their former limit.
 void keep_size_limit(const model::Directory& directory, const KeyspaceRecord& replaced,
                      const KeyspaceRecord& replacement, cluster::DirectoryChange& change) {
@@ -251,6 +264,7 @@ base::Result<KeyspacePlan> plan_replacement(const RequestContext& context,
   OSTRAKA_ASSIGN(const KeyspaceRecord* const found,
                  find_replacement(directory, replaced, *request.replacement));
   OSTRAKA_TRY(check_fits_database(directory, replaced, *found));
+  OSTRAKA_TRY(check_can_close(context, directory, replaced));
   if (std::ranges::binary_search(directory.settings.restoring, database_of(*found))) {
     return invalid_field(
         fmt::format("the restore of '{}' has not finished: resume it first", found->name));
