@@ -36,6 +36,10 @@ def check_shards_created_while_a_node_is_down():
         order(n1, "keyspace", "alter", "converted", "--shards", 2)
         order(n1, "keyspace", "create", "orders", "--db", 17)
         order(n1, "keyspace", "create", "chained", "--db", 19, "--replication", "chain")
+        order(n1, "keyspace", "create", "ringed", "--db", 21, "--replication", "leaderless")
+        ring = n1.admin("keyspace/show", {"name": "ringed"})["ring"]
+        assert [row["place"] for row in ring["nodes"]] == ["owner"] * 3, ring
+        write(n1, 21)
         refused = tool(n1, "keyspace", "create", "protected", "--db", 20, "--replicas", 3,
                        "--replication", "primary-backup")
         assert refused.returncode != 0 and "needs 3 nodes" in refused.stderr, refused
@@ -48,7 +52,7 @@ def check_shards_created_while_a_node_is_down():
         n2.kill()
         n2.wipe()
         n3.start()
-        for database in DATABASES.values():
+        for database in (*DATABASES.values(), 21):
             with n3.client() as client:
                 client.select(database)
                 for key in range(KEYS):

@@ -41,6 +41,26 @@ std::vector<Definition> rings_of(const model::Directory& directory) {
   return rings;
 }
 
+// A new ring has no data to hand over, so members that are down can complete its replicas. They are
+// then like owners that failed just after the creation. Both lists have the same order.
+std::vector<Candidate> founders_of(std::vector<Candidate> candidates,
+                                   const std::vector<model::Member>& members,
+                                   std::ptrdiff_t replicas) {
+  auto owners = std::ranges::count_if(
+      candidates, [](const Candidate& each) { return each.is_live && !each.is_draining; });
+  for (const bool is_declared_dead : {false, true}) {
+    for (std::size_t i = 0; i < candidates.size() && owners < replicas; ++i) {
+      Candidate& each = candidates[i];
+      if (!each.is_live && !each.is_draining && each.is_declared_dead == is_declared_dead &&
+          !members[i].incarnation.is_none()) {
+        each.is_live = true;
+        ++owners;
+      }
+    }
+  }
+  return candidates;
+}
+
 const char* place_on_ring(bool is_now, bool is_next) {
   return is_now ? (is_next ? "owner" : "leaving") : (is_next ? "entering" : "off");
 }
@@ -162,7 +182,9 @@ base::Result<std::size_t> RingController::init_keyspace(model::KeyspaceRecord& k
   Layout layout;
   layout.is_balanced = parts_.store.find(model::kMetaShard)->cluster_version() >=
                        leaderless::kClusterVersionBalancedRings;
-  layout = leaderless::settled(leaderless::plan_layout(layout, candidates(directory), keyspace));
+  const std::vector<Candidate> founders =
+      founders_of(candidates(directory), parts_.store.members(), keyspace.replicas);
+  layout = leaderless::settled(leaderless::plan_layout(layout, founders, keyspace));
   const std::size_t nodes = layout.nodes(layout.now).size();
   const std::size_t needed =
       std::max(keyspace.replication.read_quorum, keyspace.replication.write_quorum);
