@@ -4,6 +4,7 @@
 #include "codec/command/operation.h"
 #include "codec/txn/steps.h"
 #include "model/replication_descriptor.h"
+#include "model/shard_id_ranges.h"
 
 #include <algorithm>
 #include <utility>
@@ -24,6 +25,9 @@ constexpr base::Duration kLacksShardMin = base::Duration::seconds(1);
 constexpr base::Duration kCatchUpMax = base::Duration::seconds(2);
 // A leader that cannot apply its log tries transfers for this long before it forces an election.
 constexpr base::Duration kTransferTimeLimit = base::Duration::seconds(5);
+// An unfit voter does not say whether it is slow or damaged. It is tried only this often, or
+// damaged replicas would pass the leadership around forever.
+constexpr base::Duration kUnfitRetry = base::Duration::seconds(60);
 
 bool needs_snapshot(const protocol::ProtocolStatus& status, model::NodeId node) {
   const auto peer = std::ranges::find(status.peers, node, &protocol::PeerStatus::id);
@@ -53,7 +57,7 @@ void Health::stop() {
 void Health::on_role_change() {
   role_since_ = env_.executor.now();
   transferring_since_.reset();
-  if (!reported_.fit()) {
+  if (!reported_.fit() || leads_without_data()) {
     check_soon();
   }
 }
@@ -87,12 +91,13 @@ void Health::check() {
     // The reads may be waiting for entries that this state machine cannot apply.
     env_.reads.fail_all(base::ErrorCode::not_leader);
   }
-  is_watching_ = waits || !reported_.fit();
+  const bool is_healthy = reported_.fit() && !leads_without_data();
+  is_watching_ = waits || !is_healthy;
   if (!is_watching_) {
     return;
   }
   check_due_ = now + kInterval;
-  if (reported_.fit()) {
+  if (is_healthy) {
     check_due_ = begun + env_.options.log_slow_min;
   } else {
     transfer_if_unhealthy();
@@ -178,7 +183,13 @@ void Health::transfer_if_unhealthy() {
   const model::NodeId transferee = env_.work.transferee(above);
   if (transferee.is_none()) {
     transferring_since_.reset();
+    if (reported_.damaged || reported_.lacks_shard || leads_without_data()) {
+      try_unfit_voter();
+    }
     return;
+  }
+  if (reported_.fit()) {
+    return;  // it is log-only, so LeaderMaintenance hands over
   }
   transferring_since_ = transferring_since_.value_or(env_.executor.now());
   if (std::exchange(reported_.transferee, transferee) != transferee) {
@@ -190,6 +201,38 @@ void Health::transfer_if_unhealthy() {
     return;
   }
   env_.driver.feed(protocol::TransferLeadership{env_.driver.next_request(), transferee});
+}
+
+// With shared storage, such a leader loads the checkpoint instead.
+bool Health::leads_without_data() const {
+  return is_log_only_ && env_.state.leads() && !model::has_shared_storage(env_.shard);
+}
+
+// A full voter that was not tried recently, or whose transfer may still be under way.
+model::NodeId Health::untried_voter() const {
+  const base::Instant now = env_.executor.now();
+  const protocol::ProtocolStatus status = env_.protocol.status();
+  for (const protocol::PeerStatus& peer : status.peers) {
+    const auto tried = tried_at_.find(peer.id);
+    const bool is_due = tried == tried_at_.end() || now - tried->second >= kUnfitRetry ||
+                        (tried->second > role_since_ && now - tried->second < kTransferTimeLimit);
+    if (is_due && peer.unfit && peer.id != env_.self && !peer.learner && peer.recently_active &&
+        !peer.disk_full && !needs_snapshot(status, peer.id) &&
+        !env_.protocol.configuration().is_log_only(peer.id)) {
+      return peer.id;
+    }
+  }
+  return {};
+}
+
+void Health::try_unfit_voter() {
+  const base::Instant now = env_.executor.now();
+  std::erase_if(tried_at_, [now](const auto& each) { return now - each.second >= kUnfitRetry; });
+  if (const model::NodeId voter = untried_voter(); !voter.is_none()) {
+    tried_at_.try_emplace(voter, now);
+    ++env_.counters.handed_over;
+    env_.driver.feed(protocol::TransferLeadership{env_.driver.next_request(), voter});
+  }
 }
 
 bool Health::is_transfer_stuck(model::NodeId transferee) const {
@@ -229,8 +272,9 @@ base::ErrorCode Health::on_damage(const base::Error& error) {
     check_soon();
     env_.host.on_damaged(env_.shard, error);
   }
-  const bool others =
-      env_.state.leads() ? !env_.work.transferee({}).is_none() : !env_.state.leader().is_none();
+  const bool others = env_.state.leads()
+                          ? !env_.work.transferee({}).is_none() || !untried_voter().is_none()
+                          : !env_.state.leader().is_none();
   return others ? base::ErrorCode::not_leader : error.code;
 }
 

@@ -2,7 +2,8 @@
 // hang, its data is damaged, or it lacks a shard that its log merges; separately, its disk can be
 // full. The protocol reports both with its heartbeats, and a leader in either condition transfers
 // leadership to a healthy voter. Otherwise a leader with a hung disk would keep leading, because
-// heartbeats need no disk.
+// heartbeats need no disk. A leader that cannot serve at all also tries the unfit voters, which may
+// only be slow.
 //
 // Threads: the shard's reactor.
 #pragma once
@@ -24,6 +25,7 @@
 #include "replication/replica/replica.h"
 #include "storage/kv/state_machine.h"
 
+#include <map>
 #include <memory>
 #include <optional>
 #include <span>
@@ -94,6 +96,9 @@ class Health {
   void tell_protocol();
   [[nodiscard]] bool lacks_shard() const;
   void transfer_if_unhealthy();
+  [[nodiscard]] bool leads_without_data() const;
+  [[nodiscard]] model::NodeId untried_voter() const;
+  void try_unfit_voter();
   [[nodiscard]] bool is_transfer_stuck(model::NodeId transferee) const;
   [[nodiscard]] bool has_reserve() const;
   void report_disk_full();
@@ -105,6 +110,7 @@ class Health {
   std::optional<base::Error> damage_;
   base::Instant role_since_;
   std::optional<base::Instant> transferring_since_;  // the first of a series of attempts
+  std::map<model::NodeId, base::Instant> tried_at_;  // by try_unfit_voter()
   bool is_log_only_ = false;
   bool is_slow_ = false;
   base::Instant slow_at_;        // when a log write was last seen to be slow

@@ -114,6 +114,23 @@ TEST(LeaderHealth, ALeaderWithDamagedDataGivesWayAtOnce) {
   EXPECT_TRUE(world.host.leader_health.back().fit());
 }
 
+TEST(LeaderHealth, ALeaderWithDamagedDataTriesEachUnfitVoterOnce) {
+  DriverWorld world;
+  write_something(world);
+  world.log.complete(1);
+  world.protocol->status_now.peers[1].unfit = true;
+  world.protocol->status_now.peers[2].unfit = true;
+  world.replica->set_damaged(true);
+  world.run(Duration::seconds(15));
+  const auto transfers = world.protocol->seen<TransferLeadership>();
+  ASSERT_FALSE(transfers.empty());
+  EXPECT_EQ(transfers.front().to, kPeer);
+  EXPECT_EQ(transfers.back().to, kThird);
+  world.run(Duration::seconds(30));
+  EXPECT_EQ(world.protocol->seen<TransferLeadership>().size(), transfers.size());
+  EXPECT_TRUE(world.protocol->seen<protocol::StepDown>().empty());
+}
+
 // The transfer would wait forever for a snapshot of the damaged data.
 TEST(LeaderHealth, ALeaderWithDamagedDataStepsDownWhenItsTransfereeNeedsASnapshot) {
   DriverWorld world;
