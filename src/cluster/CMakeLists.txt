@@ -142,6 +142,7 @@ ostraka_module(
     controller/stuck_replicas.h
     controller/unsafe_recovery.h
     directory/definition_fields.h
+    directory/contention.h
     directory/conversion_definition.h
     directory/directory_access.h
     directory/directory_checkpoints.h

@@ -23,14 +23,14 @@ LOST_REPLIES = (
 
 @contextlib.contextmanager
 def proxy(reply, on_post):
-    """An endpoint that is healthy, and answers every POST with `reply`."""
+    """An endpoint that is healthy, and answers a POST with on_post()'s result or `reply`."""
     class Handler(http.server.BaseHTTPRequestHandler):
         def do_GET(self):
             self.wfile.write(b"HTTP/1.1 200 OK\r\n\r\n{}")
 
         def do_POST(self):
-            on_post(self.path, json.loads(self.rfile.read(int(self.headers["Content-Length"]))))
-            self.wfile.write(reply)
+            body = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
+            self.wfile.write(on_post(self.path, body) or reply)
 
     with http.server.HTTPServer(("127.0.0.1", 0), Handler) as server:
         threading.Thread(target=server.serve_forever, args=(0.01,)).start()
@@ -57,6 +57,15 @@ def check_merge_runs_once(node):
     assert len(node.listed("shards")) == 2
 
 
+def check_a_change_outlasts_contention():
+    refusals = [b'HTTP/1.1 503 Service Unavailable\r\n\r\n{"error":"busy","text":"%s"}' % text
+                for text in (b"the directory is slow or changes too often",
+                             b"too many changes wait for the directory")]
+    with proxy(b"HTTP/1.1 200 OK\r\n\r\n{}", lambda *_: refusals and refusals.pop()) as endpoint:
+        code, _, errors = run("node", "label", "n1", "rack=a", "--json", "--endpoint", endpoint)
+    assert code == 0 and not refusals, (code, errors)
+
+
 def check_no_change_is_repeated():
     commands = ("shard split 2", "shard transfer 2 --to n2", "shard move 2 --from n1 --to n2",
                 "member remove n2", "leader transfer --to n2", "keyspace create shop --db 18",
@@ -76,6 +85,7 @@ def main():
         wait_for_backups(cluster)
         check_merge_runs_once(cluster.nodes[0])
     check_no_change_is_repeated()
+    check_a_change_outlasts_contention()
     print("ok")
 
 

@@ -43,6 +43,15 @@ def check_config(cluster):
     await_settings(cluster.nodes, {"notify-keyspace-events": ""})
 
 
+def check_concurrent_config(node):
+    clients = [node.client() for _ in range(60)]
+    for number, client in enumerate(clients):
+        client.socket.sendall(Redis.encode("CONFIG", "SET", "timeout", 1000 + number))
+    for client in clients:
+        with client:
+            assert client.read() == "OK"
+
+
 def is_closed(client):
     try:
         client.call("PING")
@@ -102,6 +111,7 @@ def main():
         backups.wait_for_backups(cluster)
         check_kill(cluster)
         check_pause(cluster)
+        check_concurrent_config(cluster.nodes[0])
         check_config(cluster)
     print("ok")
 

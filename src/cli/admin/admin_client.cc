@@ -6,12 +6,15 @@
 #include "cli/flags/password_flags.h"
 #include "cli/help/sections.h"
 #include "cli/terminal/printable.h"
+#include "cluster/directory/contention.h"
 
 #include <fmt/format.h>
 
 #include <algorithm>
 #include <array>
+#include <chrono>
 #include <string_view>
+#include <thread>
 #include <utility>
 
 namespace ostraka::cli {
@@ -21,6 +24,8 @@ namespace {
 using Json = nlohmann::ordered_json;
 
 const base::Duration kAdminLimit = base::Duration::seconds(15);
+constexpr std::chrono::minutes kContentionLimit{5};
+constexpr std::chrono::milliseconds kContentionPause{200};
 const client::EndpointFlag kHttpFlag{.example = "127.0.0.1:8379", .kind = "HTTP"};
 
 // Some queries use POST, because they have a body.
@@ -37,6 +42,12 @@ bool is_definite_error(std::string_view name) {
   return std::ranges::any_of(kErrorCodes, [name](base::ErrorCode code) {
     return base::name_of(code) == name && base::certainty_of(code) == base::Certainty::definite;
   });
+}
+
+// The texts must be the whole error: one that goes on reports a change that was made in part.
+bool has_met_contention(const Answer& answer) {
+  return answer.code == kExitFailed && (answer.error_message == cluster::kDirectoryTooSlow ||
+                                        answer.error_message == cluster::kDirectoryQueueFull);
 }
 
 // One request to one node.
@@ -278,7 +289,12 @@ Answer request_quietly(const AdminEndpoint& endpoint, client::HttpCall call) {
     call.tls = credentials->get();
     call.password = each.password.empty() ? endpoint.password : each.password;
     NodeRequest request(each.address, each.user.empty() ? endpoint.user : each.user, call);
-    answer = request.run();
+    const auto limit = std::chrono::steady_clock::now() + kContentionLimit;
+    for (answer = request.run();
+         has_met_contention(answer) && std::chrono::steady_clock::now() < limit;
+         answer = request.run()) {
+      std::this_thread::sleep_for(kContentionPause);
+    }
     if (answer.code == kExitUnknown && is_admin_change(call)) {
       answer.error_message += "; the outcome is unknown, so check it before you repeat the command";
     }

@@ -8,7 +8,6 @@
 #include "routing/router/shard_client.h"
 
 #include <algorithm>
-#include <limits>
 #include <optional>
 #include <utility>
 #include <vector>
@@ -191,7 +190,7 @@ port::Task<base::Status> CacheLimits::apply_change(model::KeyspaceId keyspace, C
     OSTRAKA_ASSIGN(plan, plan_cache_change(parts_, now.directory, keyspace, change));
     return plan->directory_change;
   };
-  OSTRAKA_CO_TRY(co_await parts_.directory.update(edit, std::numeric_limits<unsigned>::max()));
+  OSTRAKA_CO_TRY(co_await parts_.directory.update(edit));
   if (plan->targets.empty()) {
     co_return {};
   }

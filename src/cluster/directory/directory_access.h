@@ -22,6 +22,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <limits>
 #include <map>
 #include <memory>
 #include <optional>
@@ -106,8 +107,9 @@ class DirectoryAccess {
   using Edit = std::move_only_function<base::Result<DirectoryChange>(ReadDirectory& now)>;
   // Reads, edits and changes the directory, and starts again if another change came first. An empty
   // change writes nothing. Errors: those of `edit`, read() and change(); stale_epoch only after
-  // `attempts_max` conflicts.
-  port::Task<base::Status> update(Edit edit, unsigned attempts_max = 20);
+  // `attempts_max` conflicts. By default it does not give up: each conflict is another's success.
+  port::Task<base::Status> update(Edit edit,
+                                  unsigned attempts_max = std::numeric_limits<unsigned>::max());
 
  private:
   class PendingCall;

@@ -47,7 +47,6 @@ constexpr base::Duration kDrainPollInterval = base::Duration::milliseconds(10);
 // Longer than the transactions of a coordinator that has crashed take to be resolved.
 constexpr base::Duration kDrainLimit = base::Duration::seconds(3);
 constexpr base::Duration kRecordingPollInterval = base::Duration::milliseconds(50);
-constexpr unsigned kDirectoryAttemptsMax = std::numeric_limits<unsigned>::max();
 
 bool has_pending_split(const model::Directory& directory, model::KeyspaceId keyspace) {
   return std::ranges::any_of(directory.shards, [keyspace](const model::ShardRecord& shard) {
@@ -450,7 +449,7 @@ port::Task<base::Status> MigrationRun::write_wait(MigrationWait wait) {
 
 port::Task<base::Status> MigrationRun::write(Writing what) {
   const auto edit = [this, what](ReadDirectory& now) { return change_of(now, what); };
-  OSTRAKA_CO_TRY(co_await parts_.directory.update(edit, kDirectoryAttemptsMax));
+  OSTRAKA_CO_TRY(co_await parts_.directory.update(edit));
   co_await port::yield();  // the meta shard may still be applying the change
   co_return {};
 }

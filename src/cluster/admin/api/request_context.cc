@@ -1,5 +1,6 @@
 #include "cluster/admin/api/request_context.h"
 
+#include "cluster/directory/contention.h"
 #include "cluster/directory/keyspace_definition.h"
 #include "cluster/directory/replication_definition.h"
 
@@ -19,7 +20,7 @@ using Json = nlohmann::ordered_json;
 constexpr std::size_t kQueuedMax = 128;
 
 std::unexpected<base::Error> too_late_error() {
-  return base::fail(base::ErrorCode::busy, "the directory is slow or changes too often");
+  return base::fail(base::ErrorCode::busy, std::string(cluster::kDirectoryTooSlow));
 }
 
 }  // namespace
@@ -48,7 +49,7 @@ std::string RequestContext::name_of(model::NodeId node) const {
 RequestContext::Turn RequestContext::read_in_turn(base::Instant deadline) {
   Turn turn;
   if (queue_.size() >= kQueuedMax) {
-    turn.callback()(base::fail(base::ErrorCode::busy, "too many changes wait for the directory"));
+    turn.callback()(base::fail(base::ErrorCode::busy, std::string(cluster::kDirectoryQueueFull)));
     return turn;
   }
   queue_.emplace(deadline, turn.callback());
