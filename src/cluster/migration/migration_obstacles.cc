@@ -34,6 +34,26 @@ std::string wait_text(codec::MigrationWait wait) {
   return {};
 }
 
+std::string cancellation_text(const model::KeyspaceRecord& keyspace, model::ShardId unavailable,
+                              const placement::ClusterInfo& cluster_info) {
+  if (is_switching(keyspace.phase)) {
+    return fmt::format(
+        "shard {} is unavailable, so the change is completed if the copy has all keys, and "
+        "cancelled otherwise",
+        unavailable.value());
+  }
+  std::string text = fmt::format(
+      "the change is cancelled, but shard {} is unavailable: start its nodes, or run 'ostraka "
+      "shard recover' if they are lost",
+      unavailable.value());
+  const auto copy = std::ranges::find(cluster_info.keyspaces, keyspace.succession.target,
+                                      &model::KeyspaceRecord::id);
+  if (copy != cluster_info.keyspaces.end() && is_migrating(*copy)) {
+    text += fmt::format("; the unfinished copy is kept as '{}' until then", copy->name);
+  }
+  return text;
+}
+
 }  // namespace
 
 std::set<model::ShardId> unavailable_shards(const placement::ClusterInfo& cluster_info,
@@ -60,6 +80,10 @@ ShardOutage outage_of(const model::Directory& directory, const placement::Cluste
     return member_with_id(cluster_info, node) == nullptr ||
            silence(node) >= std::min(kSilenceOfLoss, dead_after);
   };
+  const auto is_silent_member = [&cluster_info](model::NodeId node) {
+    const placement::NodeInfo* const member = member_with_id(cluster_info, node);
+    return member != nullptr && !member->alive;
+  };
   ShardOutage outage{.unavailable = unavailable_shards(cluster_info, keyspace)};
   for (const model::ShardRecord& shard : directory.shards) {
     if (!outage.unavailable.contains(shard.id)) {
@@ -71,9 +95,29 @@ ShardOutage outage_of(const model::Directory& directory, const placement::Cluste
                                    std::ranges::all_of(shard.primary_config->backups, is_gone)
                              : 2 * gone >= std::ssize(shard.replica_nodes)) {
       outage.lost.insert(shard.id);
+      if (std::ranges::none_of(shard.replica_nodes, is_silent_member, &model::ReplicaNode::node)) {
+        outage.removed.insert(shard.id);
+      }
     }
   }
   return outage;
+}
+
+model::NodeId absent_holder(const placement::ClusterInfo& cluster_info,
+                            model::KeyspaceId keyspace) {
+  const std::set<model::ShardId> unavailable = unavailable_shards(cluster_info, keyspace);
+  for (const placement::ShardInfo& shard : cluster_info.shards) {
+    if (!unavailable.contains(shard.id)) {
+      continue;
+    }
+    for (const placement::ReplicaInfo& replica : shard.replicas) {
+      const placement::NodeInfo* const member = member_with_id(cluster_info, replica.node);
+      if (member != nullptr && member->away) {
+        return replica.node;
+      }
+    }
+  }
+  return {};
 }
 
 std::string obstacle_text(const model::KeyspaceRecord& keyspace,
@@ -86,12 +130,8 @@ std::string obstacle_text(const model::KeyspaceRecord& keyspace,
   const std::set<model::ShardId> sources = unavailable_shards(
       cluster_info, is_source(keyspace.phase) ? keyspace.id : model::KeyspaceId());
   if (progress->is_rolled_back) {
-    return sources.empty()
-               ? std::string()
-               : fmt::format(
-                     "the change is cancelled, but shard {} is unavailable: start its nodes, or "
-                     "run 'ostraka shard recover' if they are lost",
-                     sources.begin()->value());
+    return sources.empty() ? std::string()
+                           : cancellation_text(keyspace, *sources.begin(), cluster_info);
   }
   const std::string cancel = fmt::format("run 'ostraka keyspace alter {} --cancel'", keyspace.name);
   const std::set<model::ShardId> targets = unavailable_shards(
@@ -102,8 +142,9 @@ std::string obstacle_text(const model::KeyspaceRecord& keyspace,
   }
   if (!sources.empty() && progress->is_replacement) {
     return fmt::format(
-        "shard {} is unavailable, and is left behind once its nodes have been silent for {} s",
-        sources.begin()->value(), kSilenceOfLoss.as_milliseconds() / 1000);
+        "shard {} is unavailable: start its nodes, or stop them for good and remove them with "
+        "'ostraka node remove NAME --force'",
+        sources.begin()->value());
   }
   if (!sources.empty()) {
     return fmt::format("shard {} is unavailable: start its nodes, or {}", sources.begin()->value(),

@@ -47,7 +47,6 @@ constexpr base::Duration kDrainPollInterval = base::Duration::milliseconds(10);
 // Longer than the transactions of a coordinator that has crashed take to be resolved.
 constexpr base::Duration kDrainLimit = base::Duration::seconds(3);
 constexpr base::Duration kRecordingPollInterval = base::Duration::milliseconds(50);
-constexpr unsigned kDirectoryAttemptsMax = std::numeric_limits<unsigned>::max();
 
 bool has_pending_split(const model::Directory& directory, model::KeyspaceId keyspace) {
   return std::ranges::any_of(directory.shards, [keyspace](const model::ShardRecord& shard) {
@@ -132,8 +131,9 @@ port::Task<base::Status> MigrationRun::run() {
   }
   if (is_switching(phase_)) {
     const bool is_target_lost = !parts_.outage_of(target()).lost.empty();
+    const ShardOutage outage = parts_.outage_of(source());
     if (progress_.is_rolled_back || is_target_lost ||
-        (!progress_.is_replacement && !parts_.outage_of(source()).lost.empty())) {
+        (progress_.is_replacement ? outage.lost != outage.removed : !outage.lost.empty())) {
       co_return co_await leave_cutover(is_target_lost);
     }
   }
@@ -147,24 +147,25 @@ port::Task<base::Status> MigrationRun::run() {
   co_return co_await (is_complete ? switch_over() : restart_copy());
 }
 
-// The source's data is given up anyway, so its lost shards need not close.
+// Only a shard whose nodes the operator has removed need not close. Silence does not tell a lost
+// node from one that serves clients beyond a partition.
 port::Task<base::Status> MigrationRun::replace() {
   const ShardOutage outage = parts_.outage_of(source());
-  if (outage.lost != outage.unavailable || !parts_.outage_of(target()).unavailable.empty()) {
+  if (outage.removed != outage.unavailable || !parts_.outage_of(target()).unavailable.empty()) {
     co_return base::fail(base::ErrorCode::busy, "a shard is unavailable");
   }
   if (database_ < router::kDefaultDatabases) {
     // A cancelled copy may have left keys there.
     OSTRAKA_CO_TRY(co_await set_fences(meta_shard(), FenceState::vacated, 0));
   }
-  OSTRAKA_CO_TRY(co_await close_source(outage.lost));
+  OSTRAKA_CO_TRY(co_await close_source(outage.removed));
   co_return co_await switch_over();
 }
 
 // The cutover was cancelled or lacks a shard. A complete copy is better than a source without that
 // shard, and an open meta shard may already have served a gateway that has no directory yet.
 port::Task<base::Status> MigrationRun::leave_cutover(bool is_target_lost) {
-  if (!is_target_lost) {
+  if (!is_target_lost && !progress_.is_replacement) {
     OSTRAKA_CO_ASSIGN(const KeyspaceFences to,
                       co_await set_fences(target(), FenceState::filling, 1));
     if (to.is_any_open && (!to.is_any_invalidated || target() == meta_shard())) {
@@ -448,7 +449,7 @@ port::Task<base::Status> MigrationRun::write_wait(MigrationWait wait) {
 
 port::Task<base::Status> MigrationRun::write(Writing what) {
   const auto edit = [this, what](ReadDirectory& now) { return change_of(now, what); };
-  OSTRAKA_CO_TRY(co_await parts_.directory.update(edit, kDirectoryAttemptsMax));
+  OSTRAKA_CO_TRY(co_await parts_.directory.update(edit));
   co_await port::yield();  // the meta shard may still be applying the change
   co_return {};
 }
@@ -486,7 +487,10 @@ base::Result<DirectoryChange> MigrationRun::change_of(ReadDirectory& now, Writin
   DirectoryChange change;
   if (what == Writing::cancel) {
     change.put(as_cancelled(*found));
-    release_target(now.directory, *found, change);
+    // A copy may have all that is left of an unavailable source shard.
+    if (progress_.is_replacement || parts_.outage_of(source()).unavailable.empty()) {
+      release_target(now.directory, *found, change);
+    }
     return change;
   }
   if (what == Writing::drop) {

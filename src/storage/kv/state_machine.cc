@@ -402,6 +402,13 @@ void StateMachine::relinquish_keys() {
   impl_->state.relinquish_keys();
 }
 
+std::optional<std::uint64_t> StateMachine::fenced_by(model::KeyspaceId keyspace) const {
+  const MigrationFence* const fence = impl_->state.fences.find(keyspace);
+  return fence != nullptr && (fence->marks() || fence->state == codec::FenceState::filling)
+             ? std::optional(fence->epoch)
+             : std::nullopt;
+}
+
 void StateMachine::put_absorbed(port::WriteBatch& batch) const {
   std::string record;
   encode_merge_record(impl_->state.meta.merge, record);
