@@ -159,6 +159,7 @@ ostraka_module(
     deferred_log.cc
     deleted_replicas.cc
     state_machine.cc
+    value_combination.cc
   HEADERS
     change_log_range.h
     checksum.h
@@ -176,6 +177,7 @@ ostraka_module(
     dry_run.h
     evictor.h
     unresolved_txns.h
+    value_combination.h
   INTERNAL_HEADERS
     shared/flushed_rows.h
     shared/manifest_part.h

@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <iterator>
+#include <map>
 #include <memory>
 #include <numeric>
 #include <string>
@@ -20,11 +21,13 @@ using codec::OpCode;
 
 // Smaller sources are fetched whole, which takes fewer rounds.
 constexpr std::int64_t kProbedElementsMin = 1000;
-// Lookups in one source and round: a few milliseconds of its shard's reactor.
-constexpr std::size_t kProbesPerRound = 2000;
+// Lookups in all sources together: a few milliseconds of a reactor.
+constexpr std::size_t kProbesPerRound = 4000;
+constexpr std::size_t kProbeBytesPerRound = std::size_t{4} << 20;
 
 struct ProbedSource {
   base::ByteView key;
+  std::size_t place = 0;       // among the command's sources
   base::ByteView weight = {};  // encoded; empty if the operation has no weights
   DataType type = DataType::set;
   std::int64_t size = 0;
@@ -35,6 +38,7 @@ struct Probe {
   std::vector<ProbedSource> sources;  // the first has all members of the result
   std::vector<std::string> names = {};
   std::size_t probed = 0;
+  std::size_t round_end = 0;  // the round asks for the names from `probed` to this one
   std::int64_t kept = 0;
 };
 
@@ -52,36 +56,40 @@ std::vector<ProbedSource> probed_sources_of(const CrossShardRun& run) {
   std::vector<ProbedSource> sources;
   for (std::size_t i = codec::is_read(run.operation.code) ? 0 : 1; i < keys.size(); ++i) {
     const std::size_t at = std::min(sources.size() * codec::kScoreBytes, weights.size());
-    sources.push_back({.key = keys[i], .weight = weights.substr(at, codec::kScoreBytes)});
+    sources.push_back(
+        {.key = keys[i], .place = i, .weight = weights.substr(at, codec::kScoreBytes)});
   }
   return sources;
 }
 
 // The sources now have only the members of the result. They are equally large, so the operation
 // adds their scores in the order of its keys, which is that of their real sizes.
-void combine_kept(CrossShardRun& run, const Probe& probe) {
+void combine_kept(CrossShardRun& run, Probe& probe, std::size_t bytes) {
   codec::Operation whole = run.operation;
-  std::vector<codec::Operation> steps;
+  std::map<std::string, std::pair<DataType, std::string>> kept;
   std::string keys;
   std::string weights;
-  for (const ProbedSource& source : probe.sources) {
+  for (ProbedSource& source : probe.sources) {
     if (!source.kept.empty()) {
-      const bool is_set = source.type == DataType::set;
-      steps.push_back({.code = is_set ? OpCode::element_put : OpCode::sorted_put,
-                       .flags = is_set ? codec::flags_for(DataType::set) : 0,
-                       .key = source.key,
-                       .value = source.kept});
+      kept.try_emplace(std::string(source.key), source.type, std::move(source.kept));
     }
     if (codec::is_read(whole.code) && &source == probe.sources.data()) {
       whole.key = source.key;
-    } else {
+    } else if (!subtracts(whole) || &source == probe.sources.data()) {
       codec::append_item(keys, source.key);
     }
     weights.append(source.weight);
   }
   whole.value = keys;
   whole.key2 = combines_scores(whole) ? base::ByteView(weights) : whole.key2;
-  combine_in_scratch(run, std::move(steps), whole);
+  auto fetch = [own = std::move(kept)] {
+    kv::FetchedValues values;
+    for (const auto& [key, members] : own) {
+      values.emplace(key, kv::serialize_members(members.first, members.second));
+    }
+    return values;
+  };
+  run.combine(whole, bytes, std::move(fetch), store_computed);
 }
 
 // `found` has each source's scores, or whether it has the members.
@@ -90,7 +98,7 @@ void keep_members(const codec::Operation& whole, const CrossShardRun::Results& f
   std::vector<std::vector<base::ByteView>> answers;
   std::ranges::transform(found, std::back_inserter(answers), results_in);
   const std::size_t first = probe.probed;
-  probe.probed = std::min(first + kProbesPerRound, probe.names.size());
+  probe.probed = probe.round_end;
   for (std::size_t i = 0; first + i < probe.probed; ++i) {
     const auto has = [i](const std::vector<base::ByteView>& source) {
       const codec::ResultValue value = first_value(i < source.size() ? source[i] : "");
@@ -122,13 +130,19 @@ void probe_next(CrossShardRun& run, std::unique_ptr<Probe> probe) {
     return;
   }
   if (probe->probed == probe->names.size()) {
-    combine_kept(run, *probe);
+    combine_kept(run, *probe, bytes);
     return;
   }
   std::string names;
-  for (std::size_t i = probe->probed;
-       i < std::min(probe->probed + kProbesPerRound, probe->names.size()); ++i) {
-    codec::append_item(names, probe->names[i]);
+  const std::size_t sources = probe->sources.size();
+  std::size_t& end = probe->round_end;
+  while (end < probe->names.size() && (end - probe->probed) * sources < kProbesPerRound &&
+         names.size() * sources < kProbeBytesPerRound) {
+    codec::append_item(names, probe->names[end++]);
+  }
+  if (names.size() * sources > kSourceBytesMax) {
+    run.refuse(codec::Failure::too_many_elements);
+    return;
   }
   std::vector<codec::Operation> looks;
   looks.reserve(probe->sources.size());
@@ -193,12 +207,9 @@ void probe_if_large(CrossShardRun& run, const CrossShardRun::Results& sizes) {
     return;
   }
   if (!subtracts(run.operation)) {
-    // Insertion sort: equal sizes keep their order.
-    for (auto next = probe->sources.begin(); next != probe->sources.end(); ++next) {
-      std::rotate(std::ranges::upper_bound(probe->sources.begin(), next, next->size, {},
-                                           &ProbedSource::size),
-                  next, next + 1);
-    }
+    std::ranges::sort(probe->sources, {}, [](const ProbedSource& source) {
+      return std::pair(source.size, source.place);
+    });
   }
   if (probe->sources.front().size > kCombinedElementsMax) {
     run.refuse(codec::Failure::too_many_elements);

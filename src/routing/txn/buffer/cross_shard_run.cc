@@ -1,14 +1,31 @@
 #include "routing/txn/buffer/cross_shard_run.h"
 
+#include "base/assert.h"
 #include "codec/txn/read_steps.h"
 #include "codec/txn/transaction.h"
 #include "codec/types/collection.h"
 #include "routing/txn/commit/two_phase_commit.h"
 
 #include <algorithm>
+#include <atomic>
 #include <utility>
 
 namespace ostraka::txn {
+namespace {
+
+constexpr unsigned kCombinationLane = 55;
+// A smaller combination takes about a millisecond, and does not wait behind large ones.
+constexpr std::size_t kPooledCombinationBytesMin = std::size_t{32} << 10;
+constexpr base::Duration kCombinationTimeMax = base::Duration::seconds(60);
+
+// Shared with the pool's thread.
+struct PooledCombination {
+  std::move_only_function<CrossShardRun::Results()> job;
+  CrossShardRun::Results results = {};
+  std::atomic<bool> is_abandoned = false;
+};
+
+}  // namespace
 
 codec::ResultValue first_value(base::ByteView result) {
   codec::ResultValue value;
@@ -75,6 +92,61 @@ void CrossShardRun::compute(const std::vector<codec::Operation>& operations, The
           return;
         }
         next(*self, Results(results.begin() + kVersionAndTime, results.end()));
+      });
+}
+
+// The router owns the continuation, through the timeout, so that it also ends when the router
+// stops.
+void CrossShardRun::combine(const codec::Operation& whole, std::size_t bytes, Fetch fetch,
+                            Then then) {
+  Coordinator& coordinator = txn_buffer_->coordinator();
+  const auto work = std::make_shared<PooledCombination>();
+  work->job = [command = codec::command_of({&whole, 1}), sources = std::move(fetch),
+               is_limited = coordinator.has_version(model::kClusterVersionMemory)]() mutable {
+    codec::Operation decoded;
+    const bool is_decoded = codec::CommandReader(command).next(decoded).value_or(false);
+    OSTRAKA_ASSERT(is_decoded, "the operation was just encoded");
+    return kv::combine_fetched(decoded, sources(), is_limited);
+  };
+  // A source that is named repeatedly is examined each time.
+  if (bytes * (1 + codec::count_items(whole.value)) < kPooledCombinationBytesMin) {
+    then(*this, work->job());
+    return;
+  }
+  using Finish = std::move_only_function<void(const Results*)>;
+  const auto finish = std::make_shared<Finish>([self = shared_from_this(), next = std::move(then)](
+                                                   const Results* results) mutable {
+    if (results != nullptr) {
+      next(*self, *results);
+      return;
+    }
+    const bool is_stopping = self->txn_buffer_->coordinator().context.stopped();
+    self->done_(is_stopping ? base::fail(base::ErrorCode::shutting_down)
+                            : base::fail(base::ErrorCode::busy, "other large sets are combined"));
+  });
+  port::Executor& executor = coordinator.context.executor;
+  const base::Instant now = executor.now();
+  coordinator.async_calls.after(
+      std::min(txn_buffer_->attempt().deadline, now + kCombinationTimeMax) - now,
+      [finish, weak = std::weak_ptr(work)] {
+        if (const auto running = weak.lock()) {
+          running->is_abandoned = true;
+        }
+        if (*finish != nullptr) {
+          std::exchange(*finish, nullptr)(nullptr);
+        }
+      });
+  executor.run_blocking(
+      kCombinationLane,
+      [work] {
+        if (!work->is_abandoned) {
+          work->results = std::exchange(work->job, nullptr)();
+        }
+      },
+      [work, weak = std::weak_ptr(finish)] {
+        if (const auto waiting = weak.lock(); waiting != nullptr && *waiting != nullptr) {
+          std::exchange(*waiting, nullptr)(&work->results);
+        }
       });
 }
 

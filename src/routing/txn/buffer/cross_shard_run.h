@@ -8,6 +8,7 @@
 #include "codec/command/result_value.h"
 #include "routing/router/sharded/async_calls.h"
 #include "routing/txn/buffer/txn_buffer.h"
+#include "storage/kv/value_combination.h"
 
 #include <cstddef>
 #include <cstdint>
@@ -33,6 +34,10 @@ class CrossShardRun : public std::enable_shared_from_this<CrossShardRun> {
   void perform(const std::vector<codec::Operation>& operations, Then then);
   // Evaluates the operations in kScratchKeyspace, where nothing expires and nothing is stored.
   void compute(const std::vector<codec::Operation>& operations, Then then);
+  // Evaluates a union, intersection or difference; see kv::combine_fetched(). `fetch` supplies the
+  // sources, of about `bytes` in all. It may run on another thread, so it owns what it reads.
+  using Fetch = std::move_only_function<kv::FetchedValues()>;
+  void combine(const codec::Operation& whole, std::size_t bytes, Fetch fetch, Then then);
   // Buffers writes that earlier reads have shown to be valid, then answers with `results`.
   void write(const std::vector<codec::Operation>& writes, std::string results);
   void answer(std::string results);
@@ -52,8 +57,8 @@ class CrossShardRun : public std::enable_shared_from_this<CrossShardRun> {
 
 // Limit for all sources of one operation together, because they travel in one command.
 inline constexpr std::size_t kSourceBytesMax = std::size_t{96} << 20;
-// Limit for all sources of a union, intersection or difference. They are rebuilt on the reactor,
-// which takes about as long as a single shard needs for five times as many elements.
+// Limit for all sources of a union, intersection or difference. The reactor of a shard serializes a
+// source, or stores the result, at once.
 inline constexpr std::int64_t kCombinedElementsMax = 200'000;
 
 // An always empty keyspace in the meta shard.
@@ -77,9 +82,8 @@ void read_streams_cross_shard(CrossShardRun& run);
 void transfer_cross_shard(CrossShardRun& run);
 void store_range_cross_shard(CrossShardRun& run);
 void combine_whole_values(CrossShardRun& run);
-// Evaluates `whole` on the sources that `steps` build, and answers with its result or stores it.
-void combine_in_scratch(CrossShardRun& run, std::vector<codec::Operation> steps,
-                        const codec::Operation& whole);
+// Answers with the last of the results, or stores it. For a store, the client's result precedes it.
+void store_computed(CrossShardRun& run, const CrossShardRun::Results& computed);
 // cross_shard_probes.cc
 void combine_cross_shard(CrossShardRun& run);
 

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <ranges>
+#include <span>
 #include <utility>
 
 namespace ostraka::txn {
@@ -59,43 +60,36 @@ void transfer_value(CrossShardRun& run, const CrossShardRun::Results& seen) {
   }
 }
 
-// `computed` ends with the result of the operation that built the value, which is the client's
-// result, followed by a value_of for that value.
-void store_computed(CrossShardRun& run, const CrossShardRun::Results& computed) {
-  const codec::Operation& whole = run.operation;
-  const auto failed = std::ranges::find_if(computed, has_failed);
-  if (failed != computed.end()) {
-    run.answer(*failed);
-  } else if (codec::is_read(whole.code)) {
-    run.answer(computed.back());
-  } else {
-    const base::ByteView destination = codec::has_second_key(whole.code) ? whole.key2 : whole.key;
-    run.write({putting(whole, whole.keyspace, destination, first_value(computed.back()).bytes)},
-              computed[computed.size() - 2]);
-  }
-}
-
+// The range is stored as the intersection of one source.
 void store_members(CrossShardRun& run, const CrossShardRun::Results& range) {
-  const codec::Operation& whole = run.operation;
-  const std::vector<base::ByteView> parts = results_in(range[0]);
   if (has_failed(range[0])) {
     run.answer(range[0]);
-  } else if (parts.empty()) {
-    std::string none;
-    codec::ResultWriter(none).integer(0);
-    run.write({putting(whole, whole.keyspace, whole.key2, {})}, std::move(none));
-  } else if (range[0].size() > kSourceBytesMax) {
+    return;
+  }
+  if (range[0].size() > kSourceBytesMax) {
     run.refuse(codec::Failure::too_many_elements);
-  } else {
+    return;
+  }
+  std::string source;
+  codec::append_item(source, {});
+  auto fetch = [result = range[0]] {
+    const std::vector<base::ByteView> parts = results_in(result);
     std::string members;
     for (std::size_t i = 0; i + 1 < parts.size(); i += 2) {
       codec::append_item(members, first_value(parts[i + 1]).bytes);
       codec::append_item(members, first_value(parts[i]).bytes);
     }
-    run.compute({{.code = codec::OpCode::sorted_put, .value = members},
-                 {.code = codec::OpCode::value_of, .number = std::ssize(whole.key2)}},
-                store_computed);
-  }
+    kv::FetchedValues values;
+    if (!members.empty()) {
+      values.emplace("", kv::serialize_members(codec::DataType::sorted_set, members));
+    }
+    return values;
+  };
+  run.combine({.code = codec::OpCode::sorted_combine_store,
+               .keyspace = run.operation.keyspace,
+               .key = run.operation.key2,
+               .value = source},
+              range[0].size(), std::move(fetch), store_computed);
 }
 
 // The accepted source types, encoded as flags of value_of.
@@ -121,35 +115,66 @@ std::vector<base::ByteView> sources_of(const CrossShardRun& run) {
   return keys;
 }
 
+bool is_other_type(base::ByteView value) {
+  return codec::is_sole_failure(value, codec::Failure::wrong_type);
+}
+
 // A source of the wrong type is replaced by a list, which no such operation accepts. The operation
 // itself then decides which of several errors is reported.
-void combine_values(CrossShardRun& run, const CrossShardRun::Results& values) {
-  const auto is_other_type = [](base::ByteView value) {
-    return codec::is_sole_failure(value, codec::Failure::wrong_type);
-  };
+void combine_strings(CrossShardRun& run, std::span<const std::string> values) {
   const std::vector<base::ByteView> sources = sources_of(run);
+  const codec::Operation& whole = run.operation;
   std::string item;
   codec::append_item(item, {});
   std::vector<codec::Operation> steps;
-  std::size_t bytes = 0;
   for (std::size_t i = 0; i < sources.size(); ++i) {
     const codec::ResultValue value = first_value(values[i]);
     if (is_other_type(values[i])) {
       steps.push_back({.code = codec::OpCode::list_push, .key = sources[i], .value = item});
     } else if (value.kind == codec::ValueKind::bytes) {
       steps.push_back({.code = codec::OpCode::put_value, .key = sources[i], .value = value.bytes});
-      bytes += value.bytes.size();
     }
   }
-  const bool has_other_type = std::ranges::any_of(values, is_other_type);
-  if (bytes > kSourceBytesMax || (!has_other_type && std::ranges::any_of(values, has_failed))) {
-    const bool are_strings = (types_of_sources(run.operation.code) & 1U) != 0;
-    const codec::Failure too_large =
-        are_strings ? codec::Failure::too_long : codec::Failure::too_many_elements;
-    run.refuse(has_other_type ? codec::Failure::wrong_type : too_large);
-    return;
+  steps.push_back(whole);
+  if (!codec::is_read(whole.code)) {
+    steps.push_back(
+        {.code = codec::OpCode::value_of, .number = std::ssize(whole.key), .key = whole.key});
   }
-  combine_in_scratch(run, std::move(steps), run.operation);
+  run.compute(steps, store_computed);
+}
+
+void combine_collections(CrossShardRun& run, std::span<const std::string> values,
+                         std::size_t bytes) {
+  const std::vector<base::ByteView> sources = sources_of(run);
+  kv::FetchedValues fetched;
+  for (std::size_t i = 0; i < sources.size(); ++i) {
+    if (const codec::ResultValue value = first_value(values[i]);
+        value.kind == codec::ValueKind::bytes) {
+      fetched.emplace(sources[i], value.bytes);
+    }
+  }
+  run.combine(
+      run.operation, bytes, [own = std::move(fetched)]() mutable { return std::move(own); },
+      store_computed);
+}
+
+void combine_values(CrossShardRun& run, std::span<const std::string> values) {
+  std::size_t bytes = 0;
+  for (const std::string& value : values) {
+    bytes += has_failed(value) ? 0 : first_value(value).bytes.size();
+  }
+  const bool has_other_type = std::ranges::any_of(values, is_other_type);
+  const bool are_strings = (types_of_sources(run.operation.code) & 1U) != 0;
+  if (has_other_type && (!are_strings || bytes > kSourceBytesMax)) {
+    run.refuse(codec::Failure::wrong_type);
+  } else if (bytes > kSourceBytesMax ||
+             (!has_other_type && std::ranges::any_of(values, has_failed))) {
+    run.refuse(are_strings ? codec::Failure::too_long : codec::Failure::too_many_elements);
+  } else if (are_strings) {
+    combine_strings(run, values);
+  } else {
+    combine_collections(run, values, bytes);
+  }
 }
 
 // `seen` has the values of the sources, followed by their sizes if they are collections.
@@ -195,14 +220,18 @@ void store_range_cross_shard(CrossShardRun& run) {
   run.perform({range}, store_members);
 }
 
-void combine_in_scratch(CrossShardRun& run, std::vector<codec::Operation> steps,
-                        const codec::Operation& whole) {
-  steps.push_back(whole);
-  if (!codec::is_read(whole.code)) {
-    steps.push_back(
-        {.code = codec::OpCode::value_of, .number = std::ssize(whole.key), .key = whole.key});
+void store_computed(CrossShardRun& run, const CrossShardRun::Results& computed) {
+  const codec::Operation& whole = run.operation;
+  const auto failed = std::ranges::find_if(computed, has_failed);
+  if (failed != computed.end()) {
+    run.answer(*failed);
+  } else if (codec::is_read(whole.code)) {
+    run.answer(computed.back());
+  } else {
+    const base::ByteView destination = codec::has_second_key(whole.code) ? whole.key2 : whole.key;
+    run.write({putting(whole, whole.keyspace, destination, first_value(computed.back()).bytes)},
+              computed[computed.size() - 2]);
   }
-  run.compute(steps, store_computed);
 }
 
 void combine_whole_values(CrossShardRun& run) {

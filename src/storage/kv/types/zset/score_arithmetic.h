@@ -5,7 +5,10 @@
 // functions.
 #pragma once
 
+#include "codec/types/collection.h"
+
 #include <cfloat>
+#include <cstdint>
 #include <limits>
 
 namespace ostraka::kv {
@@ -23,6 +26,19 @@ static_assert(std::numeric_limits<double>::is_iec559 && FLT_EVAL_METHOD == 0,
 [[nodiscard]] inline double apply_weight(double score, double weight) {
   const volatile double product = score * weight;
   return product;
+}
+
+[[nodiscard]] inline double zero_if_nan(double score) { return is_nan(score) ? 0.0 : score; }
+
+// `flags` are those of sorted_combine.
+[[nodiscard]] inline double aggregate_scores(std::uint32_t flags, double a, double b) {
+  if ((flags & codec::kCombineMin) != 0) {
+    return b < a ? b : a;
+  }
+  if ((flags & codec::kCombineMax) != 0) {
+    return b > a ? b : a;
+  }
+  return zero_if_nan(add_scores(a, b));
 }
 
 }  // namespace ostraka::kv

@@ -42,18 +42,6 @@ base::Result<double> score_in(const Input& input, base::ByteView value) {
   return codec::decode_score(value);
 }
 
-double zero_if_nan(double score) { return is_nan(score) ? 0.0 : score; }
-
-double aggregate(std::uint32_t flags, double a, double b) {
-  if ((flags & codec::kCombineMin) != 0) {
-    return b < a ? b : a;
-  }
-  if ((flags & codec::kCombineMax) != 0) {
-    return b > a ? b : a;
-  }
-  return zero_if_nan(add_scores(a, b));
-}
-
 class Combination {
  public:
   Combination(LiveKeys& keys, const Operation& operation) : keys_(keys), operation_(operation) {}
@@ -141,7 +129,7 @@ class Combination {
         const double score = zero_if_nan(apply_weight(own, input.weight));
         const auto [at, is_new] = all.emplace(iter.key(), score);
         if (!is_new) {
-          at->second = aggregate(operation_.flags, at->second, score);
+          at->second = aggregate_scores(operation_.flags, at->second, score);
         } else if (!collect(iter.key())) {
           return Outcome::too_large;
         }
@@ -181,7 +169,7 @@ class Combination {
         fits = value.has_value() == in_others;
         if (fits && in_others) {
           OSTRAKA_ASSIGN(const double its, score_in(other, *value));
-          score = aggregate(operation_.flags, score, apply_weight(its, other.weight));
+          score = aggregate_scores(operation_.flags, score, apply_weight(its, other.weight));
         }
       }
       if (fits) {
