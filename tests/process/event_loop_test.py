@@ -2,8 +2,10 @@
 checks compare CPU times and count turns, so they do not depend on the machine's load."""
 
 import pathlib
+import re
 
 from backups import ask, create_keyspace, running
+from harness import RedisError
 
 SHARDED = 16  # keys from "m" on are in the second shard
 MEMBERS = 40_000
@@ -61,6 +63,47 @@ def check_large_combinations(node):
     assert len(members) == 2 * MEMBERS and uniting < 3 * reading + 0.1, (uniting, reading)
 
 
+def turns(node):
+    return int(re.search(r'ostraka_reactor_turns_total{reactor="0"} (\d+)',
+                         str(node.get("/metrics")[1]))[1])
+
+
+def check_many_sorts(node):
+    """Each SORT takes longer than a turn may. A slow machine may end the transaction early."""
+    count = 40
+    ask(node, 0, ("RPUSH", "list", *range(MEMBERS, 0, -1)))
+    plain = ("SORT", "list", "LIMIT", 0, 1)
+    script = f"for i = 1, {count} do redis.call('SORT', KEYS[1], 'LIMIT', 0, 1) end return 1"
+    for commands in ([("MULTI",), *[(*plain, "GET", "#")] * count, ("EXEC",)],
+                     [("MULTI",), *[plain] * count, ("EXEC",)], [("EVAL", script, 1, "list")]):
+        with node.client() as client:
+            before = turns(node)
+            reply = client.pipeline(commands)[-1]
+            taken = turns(node) - before
+        if isinstance(reply, RedisError):
+            assert reply.unknown or "was ended" in str(reply), reply
+        else:
+            assert reply in (1, [[b"1"]] * count) and taken >= count, (commands[-2:], taken, reply)
+
+
+def check_repeated_keys(node):
+    count = 10_000
+    for database in (0, SHARDED):
+        ask(node, database, ("SET", "short", 1), ("SET", "long", b"v" * (1 << 20)),
+            ("PFADD", "few", 1), ("PFADD", "many", *range(20_000)))
+    assert node.stop() == 0  # the values must leave the write buffer
+    node.start()
+    for database in (0, SHARDED):
+        short, _ = loop_seconds(node, database, ("EXISTS", *["short"] * count))
+        for command in ("EXISTS", "TOUCH"):
+            keys = ["long", "none"] * count + ["few"]
+            long, replies = loop_seconds(node, database, (command, *keys))
+            assert replies == [count + 1] and long < 4 * short + 0.2, (replies, long, short)
+        merging, replies = loop_seconds(node, database, ("PFCOUNT", *["many"] * count),
+                                        ("PFCOUNT", "many"))
+        assert replies[0] == replies[1] and merging < 4 * short + 0.2, (replies, merging, short)
+
+
 def main():
     with running(1) as cluster:
         node = cluster.nodes[0]
@@ -68,6 +111,8 @@ def main():
                         "--replicas", 1, "--split-ops", 0)
         check_combinations_equal_those_of_one_shard(node)
         check_large_combinations(node)
+        check_many_sorts(node)
+        check_repeated_keys(node)
     print("ok")
 
 

@@ -90,6 +90,7 @@ enum class Note : char {
   geo_search = 's',     // ranges of a sorted set -> the matching members
   lcs = 'c',            // LCS: two strings
   sorted = 'o',         // SORT: the elements of the key
+  repeated = 'r',       // EXISTS: a varint for each key, which says how often it counts
 };
 
 struct EncodeContext {

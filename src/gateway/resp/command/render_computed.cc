@@ -36,6 +36,19 @@ bool write_cardinality(ResultReader& results, RespWriter& reply) {
   return true;
 }
 
+bool write_repeated_sum(base::ByteView repetitions, ResultReader& results, RespWriter& reply) {
+  std::uint64_t sum = 0;
+  ResultValue value;
+  for (base::Reader in(repetitions); in.ok() && in.remaining() > 0;) {
+    if (!results.take(value) || value.kind != ValueKind::integer) {
+      return false;
+    }
+    sum += in.varint() * static_cast<std::uint64_t>(value.integer);
+  }
+  reply.integer(static_cast<std::int64_t>(sum));
+  return true;
+}
+
 bool write_noted(std::uint32_t operations, ResultReader& results, RespWriter& reply) {
   ResultValue value;
   if (!results.take(value)) {
@@ -55,6 +68,8 @@ bool write_noted(std::uint32_t operations, ResultReader& results, RespWriter& re
       return render_lcs(details, results, reply);
     case Note::sorted:
       return render_sorted(details, results, reply);
+    case Note::repeated:
+      return write_repeated_sum(details, results, reply);
     case Note::geo_positions:
     case Note::geo_hashes:
     case Note::geo_distance:

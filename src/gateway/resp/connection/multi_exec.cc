@@ -23,6 +23,18 @@ bool runs_at_leader(const QueuedCommand& queued) {
           handler.needs_atomic_steps(views_of(queued), true));
 }
 
+// These commands compute while their reply is rendered, which cannot yield. A leader yields
+// between the commands of a transaction.
+bool computes_for_long(const ServerContext& server, const std::vector<QueuedCommand>& queue) {
+  constexpr std::ptrdiff_t kRenderedComputationsMax = 4;
+  const auto computes = [](const QueuedCommand& queued) {
+    return queued.id == CommandId::sort || queued.id == CommandId::sort_ro ||
+           queued.id == CommandId::lcs;
+  };
+  return std::ranges::count_if(queue, computes) > kRenderedComputationsMax &&
+         has_collections(server) && server.options.interpreter != nullptr;
+}
+
 }  // namespace
 
 void MultiExec::multi(const CommandSpec& spec) {
@@ -106,7 +118,8 @@ void MultiExec::exec(const CommandSpec& spec) {
     return;
   }
   transaction.active = false;
-  if (std::ranges::any_of(transaction.queue, runs_at_leader)) {
+  if (std::ranges::any_of(transaction.queue, runs_at_leader) ||
+      computes_for_long(server_, transaction.queue)) {
     jobs_.start(spec, run_scripted_exec, {});
     return;
   }

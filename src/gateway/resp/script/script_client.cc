@@ -30,6 +30,8 @@ constexpr std::string_view kNoKeyNamed =
 // The messages are held until the script has committed.
 constexpr std::size_t kPublishedBytesMax = std::size_t{64} << 20;
 
+constexpr base::Duration kScriptTurn = base::Duration::milliseconds(5);
+
 // A script can pass one long string thousands of times.
 bool exceeds_request(Arguments args, const codec::RespLimits& limits) {
   std::size_t bytes = 0;
@@ -57,6 +59,8 @@ void ScriptClient::begin(const ScriptStep& step) {
   }
 }
 
+void ScriptClient::begin_turn() { turn_ends_ = server_.executor.now() + kScriptTurn; }
+
 bool ScriptClient::knows(std::span<const base::ByteView> args) {
   return resolve_command(args) != nullptr;
 }
@@ -73,6 +77,10 @@ bool ScriptClient::may_call(std::span<const base::ByteView> args) {
 
 void ScriptClient::call(std::span<const base::ByteView> args, port::ReplyForm form,
                         std::string& out) {
+  is_yielding_ = !is_waiting() && is_turn_over();
+  if (is_yielding_) {
+    return;
+  }
   client_.protocol =
       form == port::ReplyForm::resp3 ? codec::RespProtocol::resp3 : codec::RespProtocol::resp2;
   codec::RespWriter reply(out, client_.protocol);

@@ -35,10 +35,14 @@ class ScriptClient final : public port::ScriptHost {
   // Sets the step that the following commands belong to. The step must outlive them.
   void begin(const ScriptStep& step);
 
+  // One command may compute for long, so a run yields by time as well as by its steps.
+  void begin_turn();
+  [[nodiscard]] bool is_turn_over() const { return server_.executor.now() >= turn_ends_; }
+
   // port::ScriptHost
   void call(std::span<const base::ByteView> args, port::ReplyForm form,
             std::string& reply) override;
-  [[nodiscard]] bool is_waiting() const override { return is_waiting_; }
+  [[nodiscard]] bool is_waiting() const override { return is_waiting_ || is_yielding_; }
   bool may_call(std::span<const base::ByteView> args) override;
   bool knows(std::span<const base::ByteView> args) override;
 
@@ -88,6 +92,8 @@ class ScriptClient final : public port::ScriptHost {
   codec::CommandBuilder builder_;
   std::string results_;
   bool is_waiting_ = false;
+  bool is_yielding_ = false;  // the call has not begun, and is repeated in the next turn
+  base::Instant turn_ends_ = base::Instant::never();
   std::vector<std::string> earlier_results_;  // of the current command, for a replay
   std::size_t asked_ = 0;                     // calls since the command was last started
   std::string published_;

@@ -156,6 +156,7 @@ class ScriptRunner::Run final : public port::ScriptRun {
 
   bool advance() override {
     shared_.time.now = state_.log_time();
+    client_.begin_turn();
     if (!request_.has_value()) {
       fail(request_.error());
       return true;
@@ -170,7 +171,8 @@ class ScriptRunner::Run final : public port::ScriptRun {
     }
     has_begun_ = true;
     for (std::size_t done = 0; at_ < request_->steps.size(); ++done) {
-      if (done == kCommandsPerTurn || !finish_step(request_->steps[at_])) {
+      if (done == kCommandsPerTurn || (done > 0 && client_.is_turn_over()) ||
+          !finish_step(request_->steps[at_])) {
         return false;
       }
       ++at_;

@@ -4,6 +4,7 @@
 #include "gateway/resp/command/encoders.h"
 #include "gateway/resp/types/hyperloglog/cardinality.h"
 
+#include <set>
 #include <string>
 
 namespace ostraka::gateway::resp {
@@ -11,11 +12,15 @@ namespace {
 
 using codec::OpCode;
 
-// Adds an operation on the first key and all following keys.
+// Adds an operation on the first key and all following keys. Merging a key again would only take
+// time.
 bool add_union(const EncodeContext& context, Arguments args, OpCode code, Plan& plan) {
   std::string others;
+  std::set<base::ByteView> named;
   for (const base::ByteView key : args.subspan(2)) {
-    codec::append_item(others, key);
+    if (named.insert(key).second) {
+      codec::append_item(others, key);
+    }
   }
   plan.add({.code = code, .keyspace = context.keyspace, .key = args[1], .value = others});
   return true;

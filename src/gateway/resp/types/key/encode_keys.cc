@@ -67,8 +67,30 @@ bool encode_remove(const EncodeContext& context, Arguments args, Plan& plan) {
   return add_each(context, args, OpCode::remove, plan);
 }
 
+// A lookup may read a megabyte, so a key that is named many times is looked up once.
 bool encode_exists(const EncodeContext& context, Arguments args, Plan& plan) {
-  return add_each(context, args, OpCode::exists, plan);
+  constexpr std::size_t kRepetitionsMax = 64;
+  if (args.size() <= kRepetitionsMax || context.partition == model::Partition::ring ||
+      !has_collections(context.server)) {
+    return add_each(context, args, OpCode::exists, plan);
+  }
+  std::vector<base::ByteView> keys(args.begin() + 1, args.end());
+  std::ranges::sort(keys);
+  std::string repetitions;
+  for (auto key = keys.begin(); key != keys.end();) {
+    const auto next = std::find_if(key, keys.end(), [key](auto other) { return other != *key; });
+    base::Writer(repetitions).varint(static_cast<std::uint64_t>(next - key));
+    key = next;
+  }
+  keys.erase(std::ranges::unique(keys).begin(), keys.end());
+  if (args.size() - keys.size() <= kRepetitionsMax) {
+    return add_each(context, args, OpCode::exists, plan);
+  }
+  plan.add_note(context.keyspace, keys.front(), Note::repeated, repetitions);
+  for (const base::ByteView key : keys) {
+    plan.add({.code = OpCode::exists, .keyspace = context.keyspace, .key = key});
+  }
+  return true;
 }
 
 bool encode_type(const EncodeContext& context, Arguments args, Plan& plan) {
