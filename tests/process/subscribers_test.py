@@ -95,6 +95,37 @@ def expire_during_conversion(node, shards):
     return True
 
 
+def check_unknown_outcome(cluster):
+    """The followers are paused, so the leader cannot tell whether they will apply the writes."""
+    leader = cluster.wait_for_leader()
+    followers = [node for node in cluster.nodes if node is not leader]
+    news = subscribe(leader, "SUBSCRIBE", "news")
+    script = "redis.call('INCR', KEYS[1]) return redis.call('PUBLISH', 'news', 'counted')"
+    with leader.client() as client, leader.client() as admin:
+        number = client.call("CLIENT", "ID")
+        for node in followers:
+            node.pause()
+        client.socket.sendall(client.encode("EVAL", script, 1, "count"))
+        wait_until(lambda: b"cmd=eval" in admin.call("CLIENT", "LIST", "ID", number), "it runs")
+        admin.call("CLIENT", "KILL", "ID", number)
+    for node in followers:
+        node.resume()
+    cluster.wait_until_whole()
+    if backups.ask(leader, 0, ("GET", "count")) == [b"1"]:
+        publish(leader, [0])
+        assert read_until_closed(news, 1) == []
+
+
+def check_replacement(cluster, listener):
+    backups.create_keyspace(cluster, "restored", SHARDED + 1, "--shards", 1)
+    backups.ask(listener, SHARDED + 1, ("SET", "restored", 1))
+    events = subscribe(listener, "PSUBSCRIBE", f"__keyspace@{SHARDED}__:after")
+    order(listener, "keyspace", "replace", "jobs", "--with", "restored", "--yes")
+    wait_until(lambda: backups.ask(listener, SHARDED, ("EXISTS", "restored")) == [1], "it serves")
+    backups.ask(listener, SHARDED, ("SET", "after", 1))
+    assert read_until_closed(events, 1) == []
+
+
 def main():
     with Cluster(3) as cluster:
         cluster.start_all()
@@ -109,6 +140,8 @@ def main():
         cluster.wait_until_whole()
         order(leader, "keyspace", "create", "jobs", "--db", SHARDED, "--shards", 1)
         assert any(expire_during_conversion(listener, shards) for shards in range(4, 12))
+        check_replacement(cluster, listener)
+        check_unknown_outcome(cluster)
     print("ok")
 
 

@@ -3,6 +3,7 @@
 #include "base/planted_bug.h"
 
 #include <algorithm>
+#include <bit>
 #include <utility>
 
 namespace ostraka::node {
@@ -12,6 +13,8 @@ namespace {
 constexpr std::size_t kKeptBatchBytesMax = std::size_t{16} << 20;
 // Eight seconds: the transport needs five to replace a silent connection.
 constexpr unsigned kSilentTicksMax = 16;
+// The longest time between two reports of a sender that stays silent: about four minutes.
+constexpr unsigned kReportTicksMax = 512;
 // Bounds the age that a frame may claim.
 constexpr std::uint64_t kQuietMsMax = 3'600'000;
 
@@ -186,8 +189,28 @@ void SeriesReceiver::on_peer(model::NodeId peer, bool is_connected) {
 // The next tick acts on it, because the peer's last frames may still be unread.
 void SeriesReceiver::on_peer_dead(model::NodeId peer) { sources_[peer].is_dead = true; }
 
+// A sender that stays silent may be publishing behind a partition, or its machine may be off. So
+// its silence is reported again to the clients that have subscribed since, but ever more rarely.
+bool SeriesReceiver::is_report_due(model::NodeId peer, const Source& source) const {
+  const unsigned ticks = source.silent_ticks - 1;
+  if (source.silent_ticks <= kSilentTicksMax ||
+      (ticks % kReportTicksMax != 0 && (source.has_ended || !std::has_single_bit(ticks)))) {
+    return false;
+  }
+  return std::ranges::any_of(parts_.transport.status(),
+                             [peer](const peer::PeerConnectionStatus& member) {
+                               return member.id == peer && member.failure != "connection refused";
+                             });
+}
+
 void SeriesReceiver::tick() {
   const bool is_subscribed = subscribed_since_ != base::Instant::never();
+  if (!std::exchange(knows_members_, is_subscribed) && is_subscribed) {
+    // A member that this process has never reached has no series here. Its silence counts too.
+    for (const peer::PeerConnectionStatus& member : parts_.transport.status()) {
+      sources_.try_emplace(member.id, Source{.is_written_off = true});
+    }
+  }
   for (auto& [peer, source] : sources_) {
     source.has_asked = false;
     const bool is_polled = source.is_connected && is_subscribed;
@@ -202,6 +225,8 @@ void SeriesReceiver::tick() {
     if (!std::exchange(source.is_written_off, true) && !source.has_ended) {
       report_loss(peer);
       source.has_ended = is_dead;  // a partitioned sender may continue
+    } else if (is_report_due(peer, source)) {
+      report_loss(peer);
     }
   }
 }

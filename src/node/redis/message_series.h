@@ -9,7 +9,8 @@
 // Failures:
 // - A connection breaks or its queue is full: the batches are repeated, if the sender has them.
 // - A sender is silent for several seconds, dies or restarts: its last batches may be lost, unless
-//   it has announced the end of its series.
+//   it has announced the end of its series. The report is repeated while the sender stays
+//   unreachable.
 //
 // Threads: one reactor.
 #pragma once
@@ -125,11 +126,13 @@ class SeriesReceiver {
   };
 
   void ask(model::NodeId peer, SeriesFrame kind, const Source& source);
+  [[nodiscard]] bool is_report_due(model::NodeId peer, const Source& source) const;
   void report_loss(model::NodeId peer);
 
   Parts parts_;
   std::map<model::NodeId, Source> sources_;
   bool is_muted_ = false;
+  bool knows_members_ = false;  // they have had a Source since the first subscriber came
   base::Instant subscribed_since_ = base::Instant::never();  // never: there is no subscriber
 };
 

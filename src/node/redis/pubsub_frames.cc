@@ -231,7 +231,7 @@ void PubSubFrames::on_published(model::NodeId from, base::ByteView body) {
 void PubSubFrames::on_batch(SeriesFrame kind, base::ByteView payload) {
   base::Reader in(payload);
   if (kind == SeriesFrame::missed_events) {
-    channels_.on_gap({.databases = {in.u32()}});
+    channels_.on_gap(gateway::resp::gap_named(in.u32()));
     return;
   }
   while (const auto message = codec::next_message(in)) {

@@ -134,6 +134,24 @@ void RedisFrontEnd::on_messages_lost(model::NodeId peer) {
   channels_.on_gap(gap);
 }
 
+// A replacement changes all keys without an event. Every node reports it to all nodes, because
+// until now its leaders may have given the new keyspace's events another database number.
+void RedisFrontEnd::report_replacements() {
+  const auto before = std::exchange(lineages_, {});
+  for (const model::KeyspaceRecord& keyspace : node_.parts.router()->map().directory().keyspaces) {
+    if (model::is_hidden(keyspace) || keyspace.phase == model::MigrationPhase::filling ||
+        keyspace.phase == model::MigrationPhase::taking_over) {
+      continue;
+    }
+    lineages_[keyspace.database] = model::lineage_of(keyspace);
+    if (const auto earlier = before.find(keyspace.database);
+        earlier != before.end() && earlier->second != model::lineage_of(keyspace) &&
+        gateway::resp::wanted_kinds(channels_.key_events()) != 0) {
+      channels_.publish_gap(keyspace.database);
+    }
+  }
+}
+
 void RedisFrontEnd::attach_to_cluster() {
   port::Executor& executor = node_.environment.executor;
   peer::Transport& transport = *node_.parts.transport;
@@ -340,6 +358,7 @@ void RedisFrontEnd::on_routed(bool is_migrating) {
   }
   if (server_ != nullptr) {
     cluster_commands_->follow_directory();
+    report_replacements();
     server_->refresh_databases();
   }
   for (const ExtraAddress& address : extra_addresses_) {

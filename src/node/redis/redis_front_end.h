@@ -22,6 +22,7 @@
 
 #include <cstddef>
 #include <functional>
+#include <map>
 #include <memory>
 #include <string>
 #include <vector>
@@ -69,6 +70,7 @@ class RedisFrontEnd final : public FrontEnd {
   void open_scripts();
   void watch_keys();
   void on_messages_lost(model::NodeId peer);
+  void report_replacements();
   void open_handles();
   void end_forbidden_waits();
   void resume_subscriptions();
@@ -96,6 +98,7 @@ class RedisFrontEnd final : public FrontEnd {
   std::unique_ptr<ClusterCommands> cluster_commands_;
   std::unique_ptr<gateway::resp::Server> server_;  // null before open()
   std::vector<ExtraAddress> extra_addresses_;
+  std::map<std::uint32_t, model::KeyspaceId> lineages_;  // of the databases, as last routed
   std::move_only_function<void()> on_drained_;
   std::size_t draining_ = 0;  // servers that have not drained yet
   std::string tls_address_;   // empty: no TLS listener

@@ -82,6 +82,7 @@ struct JobContext {
   // The job sets the rest.
   bool needs_latest = false;              // its reads are linearizable even after READONLY
   bool bypasses_interactive_txn = false;  // for calls that touch no client data
+  bool has_messages = false;              // to publish once its write is applied
   std::size_t held_bytes = 0;             // buffered for the reply
   // Runs before a connection cancels the job because a call has failed.
   port::Closure on_failure = {};

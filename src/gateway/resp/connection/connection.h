@@ -120,6 +120,7 @@ class Connection final : public port::StreamHandler,
   void wait_for_pause();
   void resume_reading_next_turn();
   void refuse_protocol_error();
+  void on_answer_lost(const Slot& slot);
   void count_memory();
   void end(bool at_once);
   void finish();

@@ -5,6 +5,7 @@
 #include "gateway/resp/command/local.h"
 #include "gateway/resp/connection/watched_keys.h"
 #include "gateway/resp/database/databases.h"
+#include "gateway/resp/pubsub/publishing.h"
 
 #include <utility>
 
@@ -35,6 +36,9 @@ class JobRunner::JobCall final : public router::Call {
       results_ = std::string(*results);
     } else {
       results_ = std::unexpected(results.error());
+    }
+    if (!results.has_value() && !is_answer_lost(results, true)) {
+      runner_.may_owe_messages_ = false;
     }
     if (!runner_.socket_.is_open()) {
       return;
@@ -103,7 +107,13 @@ JobRunner::JobRunner(const ConnectionContext& context, CommandPipeline& pipeline
       host_(context.host),
       pipeline_(pipeline) {}
 
-JobRunner::~JobRunner() = default;
+JobRunner::~JobRunner() { report_owed_messages(); }
+
+void JobRunner::report_owed_messages() {
+  if (std::exchange(may_owe_messages_, false)) {
+    server_.channels.publish_gap(kGapOfPublishers);
+  }
+}
 
 base::ByteView JobRunner::last_command() const { return call_->command.view(); }
 
@@ -162,6 +172,7 @@ void JobRunner::submit_call() {
   call.consistency = job.needs_latest ? router::Consistency() : client_.consistency;
   call.deadline = deadline_;
   call.began = slot_->started;
+  may_owe_messages_ = !call.read_only && (job.has_messages || may_carry_messages(call));
   client_.note_last(slot_->id, call);
   if (slot_->id == CommandId::ostraka_commit) {  // the call is a placeholder for the commit
     client_.last.read_only = !client_.open->may_have_written();
@@ -175,6 +186,7 @@ void JobRunner::finish(const JobResult<>& result) {
   if (!result.has_value()) {
     job_->context.reply.error(result.error());
   }
+  may_owe_messages_ = false;
   Slot& slot = *slot_;
   pipeline_.account(slot.id, slot.started, slot.reply, &slot);
   slot.done = true;
@@ -201,6 +213,7 @@ void JobRunner::resume() {
 }
 
 void JobRunner::abandon(const base::Error& error) {
+  report_owed_messages();
   slot_->is_parked = false;
   if (job_->context.on_failure != nullptr) {
     job_->context.on_failure();

@@ -86,6 +86,7 @@ class JobRunner {
   JobCall& job_call();
   void submit_call();
   void finish(const JobResult<>& result);
+  void report_owed_messages();
   void resume_next_turn();
   void wait_for_next_chunk();
   void send_next_chunk();
@@ -100,6 +101,8 @@ class JobRunner {
   Slot* slot_ = nullptr;
   std::unique_ptr<JobCall> call_;
   base::Instant deadline_;
+  // The job's write may be applied, and the messages that go with it are not published yet.
+  bool may_owe_messages_ = false;
   std::unique_ptr<port::Timer> pace_;  // of a streamed reply
 };
 

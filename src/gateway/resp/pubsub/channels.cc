@@ -225,7 +225,7 @@ void Channels::publish_gap(std::uint32_t database) {
   if (peers_ != nullptr) {
     peers_->publish_gap(database);
   }
-  on_gap({.databases = {database}});
+  on_gap(gap_named(database));
 }
 
 void Channels::deliver(const codec::PublishedMessage& message) {

@@ -69,6 +69,14 @@ struct MessageGap {
   std::vector<std::uint32_t> databases = {};  // the keyspace notifications of these
 };
 
+// In place of a database: the messages of PUBLISH and SPUBLISH.
+inline constexpr std::uint32_t kGapOfPublishers = 0xffff'ffffU;
+
+[[nodiscard]] inline MessageGap gap_named(std::uint32_t database) {
+  return database == kGapOfPublishers ? MessageGap{.of_publishers = true}
+                                      : MessageGap{.databases = {database}};
+}
+
 // The transport to the other nodes. It calls Channels::on_gap() when it loses messages.
 class ChannelPeers {
  public:
@@ -119,7 +127,7 @@ class Channels {
 
   // Disconnects this node's clients whose subscriptions the missing messages could have matched.
   void on_gap(const MessageGap& gap);
-  // The same on all nodes, for the notifications of a database.
+  // The same on all nodes, for the notifications of a database or for kGapOfPublishers.
   void publish_gap(std::uint32_t database);
 
   // Delivers a message from another node.

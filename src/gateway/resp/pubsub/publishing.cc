@@ -1,5 +1,9 @@
 #include "gateway/resp/pubsub/publishing.h"
 
+#include "gateway/resp/script/script_request.h"
+
+#include <algorithm>
+
 namespace ostraka::gateway::resp {
 namespace {
 
@@ -47,6 +51,20 @@ void publish_attached(codec::ResultReader results, Channels& channels) {
   if (results.next(answer).value_or(false) && answer.kind == codec::ValueKind::bytes) {
     static_cast<void>(detach_messages(answer.bytes, &channels));
   }
+}
+
+// A script can compute the name of a command, so its text proves nothing.
+bool may_carry_messages(const router::Call& call) {
+  codec::Operation script;
+  if (!codec::CommandReader(call.command.view()).next(script).value_or(false) ||
+      script.code != codec::OpCode::run_script) {
+    return false;
+  }
+  const base::Result<ScriptRequest> request = decode_script_request(script.value);
+  return request.has_value() && std::ranges::any_of(request->steps, [](const ScriptStep& step) {
+           const CommandSpec* const spec = step.is_script ? nullptr : resolve_command(step.args);
+           return spec != nullptr ? publishes(spec->id) : !step.is_read_only;
+         });
 }
 
 }  // namespace ostraka::gateway::resp

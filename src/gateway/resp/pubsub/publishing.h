@@ -35,4 +35,14 @@ void publish_messages(base::ByteView messages, Channels& channels);
 // Publishes the messages attached to the next result, without consuming that result.
 void publish_attached(codec::ResultReader results, Channels& channels);
 
+// Whether the call runs a script or a transaction whose answer may carry messages.
+[[nodiscard]] bool may_carry_messages(const router::Call& call);
+// Whether the call may have been applied although its answer will not be rendered.
+[[nodiscard]] inline bool is_answer_lost(const base::Result<base::ByteView>& results,
+                                         bool has_client) {
+  return results.has_value()
+             ? !has_client
+             : base::certainty_of(results.error().code) == base::Certainty::indefinite;
+}
+
 }  // namespace ostraka::gateway::resp

@@ -28,6 +28,28 @@ class PubSub : public ::testing::Test {
   std::unique_ptr<Client> speaker = world.connect();
 };
 
+TEST_F(PubSub, OnlyAnUnknownOutcomeWithMessagesDisconnects) {
+  listener->command("SUBSCRIBE news");
+  world.router.before_call = [](const router::Call& call) {
+    return call.read_only ? std::nullopt
+                          : std::optional(base::Error{base::ErrorCode::unknown_outcome, {}});
+  };
+  const auto fail_with = [this](const std::string& first, const std::string& second) {
+    for (const std::string& queued : {std::string("MULTI"), first, second}) {
+      speaker->command(queued);
+    }
+    EXPECT_TRUE(speaker->command("EXEC").starts_with("-UNKNOWN"));
+  };
+  fail_with("SET k v", "SET l v");
+  EXPECT_FALSE(listener->is_closed());
+  for (const char* write : {"SET k v", "INCRBYFLOAT n 1"}) {
+    listener = world.connect();
+    listener->command("SUBSCRIBE news");
+    fail_with(write, "PUBLISH news x");
+    EXPECT_TRUE(listener->is_closed()) << write;
+  }
+}
+
 TEST_F(PubSub, MessagesReachWhoListensInTheirOrder) {
   EXPECT_EQ(listener->command("SUBSCRIBE news weather"),
             "*3\r\n$9\r\nsubscribe\r\n$4\r\nnews\r\n:1\r\n"

@@ -21,6 +21,7 @@
 #include "gateway/resp/command/handlers.h"
 #include "gateway/resp/command/job.h"
 #include "gateway/resp/database/databases.h"
+#include "gateway/resp/pubsub/publishing.h"
 #include "gateway/resp/script/leader_job.h"
 #include "gateway/resp/server/cluster_wide_commands.h"
 #include "gateway/resp/txn/exec_transaction.h"
@@ -385,6 +386,8 @@ JobTask<> run_computed_exec(JobContext* job, Arguments args) {
       txn.give_back(job->client);
       co_return co_await run_scripted_exec(job, args);
     }
+    job->has_messages = std::ranges::any_of(
+        txn.queue, [](const QueuedCommand& queued) { return publishes(queued.id); });
     const std::string results(co_await submit_unless_empty(job));  // the job may wait again
     if (ResultReader checks(results);
         read_watch_checks(computed.parts(), checks) == ExecOutcome::done) {

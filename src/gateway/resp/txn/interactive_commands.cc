@@ -200,6 +200,7 @@ JobTask<> run_commit(JobContext* job, Arguments /*args*/) {
   }
   job->needs_latest = true;  // transactions ignore READONLY
   job->on_failure = [job] { end_uncommitted(job->client); };
+  job->has_messages = open->held_bytes() > 0;
   open->commit_next();
   // A placeholder write, so that a commit without a response has an unknown outcome.
   job->call.add({.code = codec::OpCode::touch, .keyspace = job->client.database.keyspace});

@@ -114,6 +114,17 @@ TEST_F(ChannelsTest, AnUnreachableNodeDelaysTheFirstSubscriptionOnlyBriefly) {
   EXPECT_TRUE(hears(*listener, "again"));
 }
 
+TEST_F(ChannelsTest, ALastingPartitionIsReportedToLaterSubscribersToo) {
+  start_three();
+  wait_for_version();
+  fabric_.partition("n1", "n3");
+  for (int round = 0; round < 3; ++round) {
+    const auto listener = connect(0);
+    EXPECT_TRUE(ask(*listener, "SUBSCRIBE news").contains("subscribe"));
+    EXPECT_TRUE(run_until([&] { return listener->closed; }, Duration::seconds(70))) << round;
+  }
+}
+
 TEST_F(ChannelsTest, AnEventOfAKeyReachesEveryListenerOnceWhoeverSetAndWroteIt) {
   start_three();
   wait_for_version();
