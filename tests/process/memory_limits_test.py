@@ -1,7 +1,9 @@
 """A command that would return or copy gigabytes gets an error, and every replica survives it.
 expensive_commands_test.py tries the whole command table."""
 
-from backups import ask, create_keyspace, wait_for_backups
+import itertools
+
+from backups import ask, create_keyspace, running, wait_for_backups
 from harness import Cluster, RedisError, wait_until
 
 MEGA = 1 << 20
@@ -70,9 +72,26 @@ def check_one_node():
         assert ask(node, 0, ("EXISTS", long_key)) == [0]
 
 
+def check_idempotency_key_in_a_full_cache():
+    """The record's shard is full, and the command's is not."""
+    with running(1) as cluster:
+        node = cluster.nodes[0]
+        create_keyspace(cluster, "quota", SHARDED, "--partition", "range", "--split-at", "m",
+                        "--replicas", 1, "--maxmemory", "100k")
+        with node.client() as client:
+            client.select(SHARDED)
+            keys = (f"a{number}" for number in itertools.count())
+            wait_until(lambda: "OOM" in str(client.pipeline(
+                [("SET", next(keys), b"v" * 5000) for _ in range(10)])[0]), "the shard is full")
+            ask(node, SHARDED, ("DEL", "z"))
+            replies = client.pipeline([("OSTRAKA.ONCE", "a-once", 600, "INCR", "z")] * 2)
+        assert ask(node, SHARDED, ("GET", "z")) in ([None], [b"1"]), replies
+
+
 def main():
     check_reply_of_a_transaction()
     check_one_node()
+    check_idempotency_key_in_a_full_cache()
     print("ok")
 
 

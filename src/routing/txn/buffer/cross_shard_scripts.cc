@@ -1,5 +1,7 @@
 #include "routing/txn/buffer/cross_shard_scripts.h"
 
+#include "codec/command/fence_error.h"
+#include "codec/command/memory_refusal.h"
 #include "codec/command/result_value.h"
 #include "port/script.h"
 #include "routing/txn/buffer/buffered_command.h"
@@ -25,6 +27,18 @@ constexpr base::Duration kKillableAfter = base::Duration::milliseconds(100);
 // A reply that takes longer counts as a stall. Shorter waits count as running time, because an
 // endless script consists of them.
 constexpr base::Duration kStalledAfter = base::Duration::milliseconds(100);
+
+// A shard's refusal of a valid command ends the script without effect, as it does in one shard.
+// Otherwise the command of an OSTRAKA.ONCE would commit without its record.
+std::optional<base::Error> refusal_in(base::ByteView results) {
+  if (const std::optional<base::ErrorCode> code = codec::fence_error_of(results)) {
+    return base::Error{*code, {}};
+  }
+  if (codec::memory_error_of(results).has_value()) {
+    return base::Error{base::ErrorCode::too_large, "what the script writes"};
+  }
+  return std::nullopt;
+}
 
 }  // namespace
 
@@ -112,6 +126,11 @@ class CrossShardScripts::Run final : public port::ScriptState,
           }
           if (!answer.has_value()) {
             self->end(std::move(answer));  // pcall must not catch this error
+            return;
+          }
+          if (const auto refusal = refusal_in(*answer)) {
+            self->txn_buffer_->fail(*refusal);
+            self->end(std::unexpected(*refusal));
             return;
           }
           const base::Duration waited = self->owner_.context_.executor.now() - self->sent_at_;
