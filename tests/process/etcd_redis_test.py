@@ -35,6 +35,24 @@ def check_keys(redis, gateway):
     assert "request is too large" in refusal(lambda: redis.call("SET", "k4", b"v" * (3 << 19)))
 
 
+def check_contended_counter(cluster, redis):
+    clients = [node.client() for node in cluster.nodes for _ in range(100)]
+    database = next(each["database"] for each in cluster.nodes[0].listed("keyspaces")
+                    if each["name"] == "etcd")
+    for client in clients:
+        client.select(database)
+    for client in clients:
+        client.socket.sendall(client.encode("INCRBY", "count", 2) * 2)
+    replies = [client.read() for client in clients for _ in range(2)]
+    assert set(replies) == set(range(2, 2 * len(replies) + 1, 2)), set(map(str, replies))
+    for client in clients:
+        client.close()
+    redis.call("MSET", "count", (1 << 63) - 1, "word", "x")
+    assert "overflow" in refusal(lambda: redis.call("INCR", "count"))
+    assert "not an integer" in refusal(lambda: redis.call("DECR", "word"))
+    assert redis.call("MGET", "count", "word") == [b"%d" % ((1 << 63) - 1), b"x"]
+
+
 def check_lock(redis, gateway, etcdctl):
     lease = redis.call("OSTRAKA.LEASE", "GRANT", 600)
     first_token = redis.call("OSTRAKA.LOCK", "job", lease)
@@ -61,6 +79,7 @@ def check_users(cluster, redis, gateway):
     redis.call("AUTH", "ann", "secret")
     assert redis.call("GET", "k1") == b"42"
     assert refusal(lambda: redis.call("DEL", "k1")).startswith("NOPERM")
+    assert refusal(lambda: redis.call("INCR", "k1")).startswith("NOPERM")
 
     assert "authentication failed" in refusal(lambda: gateway.log_in("root", "wrong"))
     gateway.log_in("root", PASSWORD)
@@ -87,6 +106,7 @@ def main():
             with first.client() as redis, cluster.gateway(second) as gateway:
                 select_etcd(first, redis)
                 check_keys(redis, gateway)
+                check_contended_counter(cluster, redis)
                 check_lock(redis, gateway, cluster.etcdctl())
                 check_users(cluster, redis, gateway)
             first.kill()

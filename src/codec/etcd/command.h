@@ -49,6 +49,7 @@ enum class CommandKind : std::uint8_t {
   tick = 107,              // Empty -> Empty. From the leader: expires leases, compacts history
   configure = 108,         // StoreSettings -> StoreStatus
   load = 109,              // LoadRequest -> StoreStatus. For restore and import
+  increment = 110,         // PutRequest with the step as its value -> TxnResponse. Since version 7
   // 120 to 149 change users and roles. Each response has only a header.
   auth_enable = 120,             // AuthEnableRequest
   auth_disable = 121,            // AuthDisableRequest

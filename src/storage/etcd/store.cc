@@ -3,6 +3,7 @@
 #include "base/assert.h"
 #include "base/planted_bug.h"
 #include "codec/etcd/internal_messages.h"
+#include "codec/resp/resp_number.h"
 #include "storage/etcd/auth/auth.h"
 #include "storage/etcd/internal/compaction.h"
 #include "storage/etcd/internal/context.h"
@@ -87,6 +88,31 @@ base::Result<TxnResponse> run_read_txn(Context& context, const TxnRequest& reque
   return Transaction(context).run(request, /*is_read_only=*/true);
 }
 
+// The response has the range of the key before the put, unless its value is no integer. It has
+// succeeded if the sum was written.
+base::Result<TxnResponse> run_increment(Context& context, const PutRequest& request) {
+  const std::optional<std::int64_t> step = codec::parse_resp_integer(request.value);
+  if (!step.has_value() || !request.prev_kv) {  // the flag requires the permission to read
+    return context.refuse(Error::malformed);
+  }
+  TxnRequest read;
+  read.success.push_back({RangeRequest{.key = request.key}});
+  OSTRAKA_ASSIGN(TxnResponse response, run_read_txn(context, read));
+  const auto& found = std::get<RangeResponse>(response.responses.front().response).kvs;
+  const auto number = found.empty() ? 0 : codec::parse_resp_integer(found.front().value);
+  std::int64_t sum = 0;
+  response.succeeded = number.has_value() && !__builtin_add_overflow(*number, *step, &sum);
+  if (response.succeeded) {
+    const PutRequest put{
+        .key = request.key, .value = std::to_string(sum), .ignore_lease = !found.empty()};
+    OSTRAKA_ASSIGN(const PutResponse written, run_put(context, put));
+    response.header = written.header;
+  } else if (!number.has_value()) {
+    response.responses.clear();
+  }
+  return response;
+}
+
 base::Result<CompactionResponse> run_compact(Context& context, const CompactionRequest& request) {
   OSTRAKA_TRY(compact(context, request.revision));
   return CompactionResponse{.header = context.response_header()};
@@ -163,6 +189,8 @@ base::Result<std::string> dispatch(Context& context, const Command& command) {
       return call(context, command, run_delete);
     case CommandKind::txn:
       return call(context, command, run_txn);
+    case CommandKind::increment:
+      return call(context, command, run_increment);
     case CommandKind::compact:
       return call(context, command, run_compact);
     case CommandKind::lease_grant:

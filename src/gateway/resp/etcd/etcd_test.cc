@@ -161,7 +161,8 @@ TEST_F(EtcdKeyspaceTest, KeysReadsSeveralSteps) {
   expect({{"SET l 1", "+OK"}, {"KEYS k*", "*1100"}, {"DBSIZE", ":1101"}});
 }
 
-TEST_F(EtcdKeyspaceTest, AnIncrementRetriesABoundedNumberOfTimes) {
+TEST_F(EtcdKeyspaceTest, AnIncrementRetriesOnlyInAnOlderCluster) {
+  world.info.version = model::ClusterVersion(6);
   int interruptions = 3;
   world.router.before_call = [&](const router::Call& /*call*/) {
     if (interruptions > 0) {
@@ -172,6 +173,9 @@ TEST_F(EtcdKeyspaceTest, AnIncrementRetriesABoundedNumberOfTimes) {
   expect({{"INCRBY n 10", ":10"}});
   interruptions = 1000;
   expect({{"INCR n", "-BUSY"}});
+  world.info.version = model::kClusterVersionNewest;
+  interruptions = 1000;
+  expect({{"INCR n", ":1000"}});
 }
 
 TEST_F(EtcdKeyspaceTest, ALeaseOwnsItsKeys) {

@@ -14,7 +14,9 @@
 namespace ostraka::gateway::resp {
 namespace {
 
-// In every round one of the competing clients succeeds.
+// The store adds to a number itself.
+constexpr model::ClusterVersion kClusterVersionEtcdIncrement{7};
+// Below that version. In every round one of the competing clients succeeds.
 constexpr std::uint32_t kIncrementAttemptsMax = 256;
 
 void write_value(const etcd::KeyValue* found, codec::RespWriter& reply) {
@@ -60,6 +62,33 @@ struct EtcdSetOptions {
   bool returns_old = false;
   std::int64_t lease = 0;
 };
+
+// The sum of the key's number and the step, or the error reply. An absent key counts as 0.
+JobResult<std::int64_t> sum_with(const etcd::KeyValue* current, std::int64_t step) {
+  const auto number = codec::parse_resp_integer(current != nullptr ? current->value : "0");
+  if (!number) {
+    return reject(text::kNotInteger);
+  }
+  std::int64_t sum = 0;
+  if (__builtin_add_overflow(*number, step, &sum)) {
+    return reject(text::kOverflow);
+  }
+  return sum;
+}
+
+JobTask<> increment_in_store(JobContext* job, std::string key, std::int64_t step) {
+  const etcd::PutRequest request{
+      .key = std::move(key), .value = std::to_string(step), .prev_kv = true};
+  OSTRAKA_CO_ASSIGN(const auto result,
+                    co_await call_etcd<etcd::TxnResponse>(job, etcd::CommandKind::increment,
+                                                          etcd::encode(request)));
+  if (result.responses.empty()) {
+    co_return reject(text::kNotInteger);
+  }
+  OSTRAKA_CO_ASSIGN(const std::int64_t sum, sum_with(first_key_in(result), step));
+  job->reply.integer(sum);
+  co_return {};
+}
 
 }  // namespace
 
@@ -166,8 +195,9 @@ JobTask<> run_etcd_batch(JobContext* job, Arguments args) {
   co_return {};
 }
 
-// INCR, INCRBY, DECR and DECRBY. Each attempt puts the sum if the key is unchanged, and otherwise
-// reads the key for the next attempt. The first attempt assumes that the key is absent.
+// INCR, INCRBY, DECR and DECRBY. In an older cluster, each attempt puts the sum if the key is
+// unchanged, and otherwise reads the key for the next attempt. The first attempt assumes that the
+// key is absent.
 JobTask<> run_etcd_increment(JobContext* job, Arguments args) {
   const std::string key(args[1]);
   const auto amount = codec::parse_resp_integer(args.size() > 2 ? args[2] : "1");
@@ -179,17 +209,13 @@ JobTask<> run_etcd_increment(JobContext* job, Arguments args) {
     co_return reject("ERR decrement would overflow");
   }
   const std::int64_t step = subtracts ? -*amount : *amount;
+  if (job->server.info.cluster_version() >= kClusterVersionEtcdIncrement) {
+    co_return co_await increment_in_store(job, key, step);
+  }
   etcd::TxnResponse result;
   for (std::uint32_t attempt = 0; attempt < kIncrementAttemptsMax; ++attempt) {
     const etcd::KeyValue* const current = first_key_in(result);
-    const auto number = codec::parse_resp_integer(current != nullptr ? current->value : "0");
-    if (!number) {
-      co_return reject(text::kNotInteger);
-    }
-    std::int64_t sum = 0;
-    if (__builtin_add_overflow(*number, step, &sum)) {
-      co_return reject(text::kOverflow);
-    }
+    OSTRAKA_CO_ASSIGN(const std::int64_t sum, sum_with(current, step));
     etcd::TxnRequest txn;
     txn.compare.push_back({.target = etcd::CompareTarget::mod,
                            .key = key,

@@ -66,6 +66,7 @@ class Rights {
       case CommandKind::check_watch:
         return check_request<WatchCreateRequest>(command);
       case CommandKind::put:
+      case CommandKind::increment:
         return check_request<PutRequest>(command);
       case CommandKind::delete_range:
         return check_request<DeleteRangeRequest>(command);
