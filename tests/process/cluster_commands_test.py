@@ -95,12 +95,30 @@ def check_pause(cluster):
         check_held_write(admin, third, lambda: admin.call("CLIENT", "UNPAUSE"))
 
 
+def check_no_write_after_pause(cluster):
+    """The script computes for a while before it writes."""
+    script = "for i = 1, 1e7 do end return redis.call('INCR', KEYS[1])"
+    with cluster.nodes[0].client() as admin:
+        for node in cluster.nodes[:2]:
+            with node.client() as writer, node.client() as watcher:
+                number = writer.call("CLIENT", "ID")
+                writer.socket.sendall(Redis.encode("EVAL", script, 1, "paused"))
+                wait_until(lambda: b"cmd=eval" in watcher.call("CLIENT", "LIST", "ID", number),
+                           "the script runs")
+                confirmation = admin.pipeline([("CLIENT", "PAUSE", 600_000, "WRITE")])
+                count = admin.insist("GET", "paused")
+                writer.read()
+                assert confirmation != ["OK"] or admin.insist("GET", "paused") == count
+                admin.insist("CLIENT", "UNPAUSE")
+
+
 def main():
     with Cluster(3) as cluster:
         cluster.start_all()
         cluster.wait_for_leader()
         backups.wait_for_backups(cluster)
         check_kill(cluster)
+        check_no_write_after_pause(cluster)
         check_pause(cluster)
         check_config(cluster)
     print("ok")

@@ -8,6 +8,7 @@ ostraka_module(
     connection/client_socket.cc
     connection/command_pipeline.cc
     connection/connection.cc
+    connection/connection_calls.cc
     connection/dispatcher.cc
     connection/job_runner.cc
     connection/key_tracker.cc

@@ -23,6 +23,7 @@ class ClusterLink {
   struct Outcome {
     std::uint64_t killed = 0;
     std::string missed = {};  // which nodes the command may not have reached, and why
+    bool is_writing = false;  // a write from before a pause may still be applied
   };
 
   ClusterLink() = default;
@@ -38,7 +39,8 @@ class ClusterLink {
   // Whether the cluster has no other node, and this node no other address.
   [[nodiscard]] virtual bool is_alone() const = 0;
   // Runs a valid CLIENT KILL, PAUSE or UNPAUSE at the other addresses of all nodes. For an address
-  // with one keyspace, those are the addresses of that keyspace.
+  // with one keyspace, those are the addresses of that keyspace. A pause waits for their earlier
+  // writes.
   virtual void control_clients(std::vector<std::string> words,
                                std::move_only_function<void(Outcome)> on_done) = 0;
 };

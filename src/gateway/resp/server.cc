@@ -81,6 +81,11 @@ class Server::Impl final : public ConnectionOwner {
       }
       return found != connections_.end();
     };
+    context_.is_writing = [this](base::Instant begun_by, const ClientState* caller) {
+      return std::ranges::any_of(connections_, [&](const auto& each) {
+        return each.second->is_writing(begun_by, &each.second->client() == caller);
+      });
+    };
     context_.pause.on_over = [this] {
       each_connection([](Connection& connection) { connection.end_pause(); });
     };
@@ -318,6 +323,10 @@ void Server::apply_parameters(const Parameters& parameters) {
 std::uint64_t Server::control_clients(const std::vector<std::string>& words) {
   return control_local_clients(impl_->context(),
                                std::vector<base::ByteView>(words.begin(), words.end()));
+}
+
+port::Task<bool> Server::finish_writes(base::Instant paused_at) {
+  return await_earlier_writes(&impl_->context(), paused_at, nullptr);
 }
 
 void Server::change_password(std::string password) { impl_->change_password(std::move(password)); }

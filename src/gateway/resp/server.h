@@ -15,6 +15,7 @@
 #include "gateway/resp/statistics.h"
 #include "port/executor.h"
 #include "port/network.h"
+#include "port/task/task.h"
 #include "routing/router/router.h"
 
 #include <memory>
@@ -74,6 +75,9 @@ class Server {
   void apply_parameters(const Parameters& parameters);
   // Runs a command of ClusterLink::control_clients(). Returns the number of clients killed.
   std::uint64_t control_clients(const std::vector<std::string>& words);
+  // After a CLIENT PAUSE at that time: waits a few seconds for the earlier writes. False if one of
+  // them may still be applied.
+  port::Task<bool> finish_writes(base::Instant paused_at);
   // Applies to later AUTH and HELLO commands. Authenticated clients stay authenticated.
   void change_password(std::string password);
 

@@ -31,6 +31,8 @@ bool is_word(base::ByteView word, std::string_view lower_case) {
   return std::ranges::equal(word, lower_case, [](char a, char b) { return (a | ' ') == b; });
 }
 
+bool is_pause(const std::vector<std::string>& words) { return is_word(words[1], "pause"); }
+
 // Reads one record instead of the directory, which may have 100,000 shards.
 std::optional<Parameters> local_parameters(replica::Replica& meta_shard) {
   const std::string key = codec::directory_key(model::SettingsId());
@@ -103,23 +105,40 @@ void ClusterCommands::add_server(gateway::resp::Server& server, std::string keys
 
 port::Task<gateway::resp::ClusterLink::Outcome> ClusterCommands::control_everywhere(
     Control control, const Address* origin) {
+  const base::Instant began = node_.now();
   gateway::resp::ClusterLink::Outcome outcome{.killed = control_here(control, origin)};
-  if (cluster::all_members(node_.members()).size() <= 1) {
-    co_return outcome;
-  }
-  if (version_() < model::kClusterVersionClusterCommands) {
+  const bool has_peers = cluster::all_members(node_.members()).size() > 1;
+  NodeCalls::Answers answers;
+  if (has_peers && version_() < model::kClusterVersionClusterCommands) {
     outcome.missed = fmt::format("other nodes need cluster version {}: run it on each node",
                                  model::kClusterVersionClusterCommands.value());
-    co_return outcome;
+  } else if (has_peers) {
+    answers = co_await calls_.call_all(encode_control(control), began + kControlWaitMax);
   }
-  const NodeCalls::Answers answers =
-      co_await calls_.call_all(encode_control(control), node_.now() + kControlWaitMax);
-  outcome.killed += answers.sum;
   if (!answers.silent.empty()) {
     outcome.missed = fmt::format("no answer from {}: repeat the command when all nodes are up",
                                  fmt::join(answers.silent, ", "));
   }
+  if (is_pause(control.words)) {
+    const std::uint64_t writing_here = co_await finish_writes(control, began, origin);
+    outcome.is_writing = answers.sum + writing_here > 0;
+  } else {
+    outcome.killed += answers.sum;
+  }
   co_return outcome;
+}
+
+port::Task<std::uint64_t> ClusterCommands::finish_writes(Control pause, base::Instant paused_at,
+                                                         const Address* origin) {
+  std::uint64_t unfinished = 0;
+  for (std::size_t i = 0; i < addresses_.size(); ++i) {  // an address may be added meanwhile
+    const Address& address = *addresses_[i];
+    if (&address != origin && address.is_covered_by(pause)) {
+      const bool are_finished = co_await address.server.finish_writes(paused_at);
+      unfinished += are_finished ? 0 : 1;
+    }
+  }
+  co_return unfinished;
 }
 
 std::uint64_t ClusterCommands::control_here(const Control& control, const Address* origin) {
@@ -251,7 +270,12 @@ port::Task<std::optional<std::uint64_t>> ClusterCommands::serve(std::string requ
   if (type != kControlClients || !in.ok() || control.words.size() < 2) {
     co_return std::nullopt;
   }
-  co_return control_here(control, nullptr);
+  const base::Instant began = node_.now();
+  const std::uint64_t killed = control_here(control, nullptr);
+  if (!is_pause(control.words)) {
+    co_return killed;
+  }
+  co_return co_await finish_writes(std::move(control), began, nullptr);
 }
 
 bool ClusterCommands::on_frame(model::NodeId from, peer::FrameType type, base::ByteView body) {

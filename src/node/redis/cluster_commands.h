@@ -58,6 +58,9 @@ class ClusterCommands {
                                                                      const Address* origin);
   // Skips `origin`, which is null for a command of another node.
   std::uint64_t control_here(const Control& control, const Address* origin);
+  // The number of addresses, except `origin`, at which an earlier write may still be applied.
+  port::Task<std::uint64_t> finish_writes(Control pause, base::Instant paused_at,
+                                          const Address* origin);
   // The command for the rest of the pause; none if it is over.
   [[nodiscard]] std::optional<Control> rest_of(const RunningPause& pause) const;
   [[nodiscard]] static std::string encode_control(const Control& control);

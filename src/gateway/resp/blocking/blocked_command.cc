@@ -200,6 +200,12 @@ void BlockedCommand::take(Arguments args) {
     end("TRYAGAIN the command was unblocked before it began: nothing was done");
     return;
   }
+  if (may_write(id_) && all_.server_.pause.is_on()) {  // a pop is a write
+    state_ = State::backing_off;
+    retry_at_ = all_.server_.executor.now() + kRest;
+    arm();
+    return;
+  }
   if (!has_permission()) {
     // The timer ends the command, because the router may be in the middle of waking its waiters.
     unblock_reason_ = Unblock::as_error;

@@ -158,12 +158,29 @@ void write_control_reply(const ClientControl& control, std::uint64_t killed, Res
 
 }  // namespace
 
+port::Task<bool> await_earlier_writes(ServerContext* server, base::Instant paused_at,
+                                      const ClientState* caller) {
+  // Less than another node waits for the answer.
+  const base::Instant deadline = paused_at + base::Duration::seconds(3);
+  while (server->pause.is_on() && server->is_writing(paused_at, caller)) {
+    if (server->executor.now() >= deadline) {
+      co_return false;
+    }
+    co_await port::delay(base::Duration::milliseconds(2));
+  }
+  co_return !server->pause.has_unknown_outcome_since(paused_at);
+}
+
 // An ID names a connection of this address, and a client's address only one connection.
 bool is_client_control_local(const ServerContext& server, Arguments args) {
+  const JobResult<ClientControl> control = read_checked_control(server, args);
+  if (control.has_value() && control->pause != PauseKind::none && server.is_writing != nullptr &&
+      server.is_writing(server.executor.now(), nullptr)) {
+    return false;
+  }
   if (server.cluster_link == nullptr || server.cluster_link->is_alone()) {
     return true;
   }
-  const JobResult<ClientControl> control = read_checked_control(server, args);
   if (!control.has_value() || !control->kill.has_value()) {
     return !control.has_value();
   }
@@ -192,16 +209,29 @@ JobTask<> run_client_control(JobContext* job, Arguments args) {
   if (control.pause != PauseKind::none) {
     words[2] = std::to_string(control.length.as_milliseconds());
   }
+  const base::Instant began = job->server.executor.now();
   std::uint64_t killed = apply_control(job->server, control, &job->client);
-  port::Completion<ClusterLink::Outcome> done;
-  job->server.cluster_link->control_clients(std::move(words), done.callback());
-  const ClusterLink::Outcome elsewhere = co_await job->wait_for(std::move(done));
+  ClusterLink::Outcome elsewhere;
+  if (job->server.cluster_link != nullptr) {
+    port::Completion<ClusterLink::Outcome> done;
+    job->server.cluster_link->control_clients(std::move(words), done.callback());
+    elsewhere = co_await job->wait_for(std::move(done));
+  }
   killed += elsewhere.killed;
   if (!elsewhere.missed.empty() && !(control.kill && control.kill->address && killed > 0)) {
     co_return reject(
         fmt::format("UNKNOWN the command took effect on only a part of the cluster{}: {}",
                     control.kill ? fmt::format(", where it closed {} connections", killed) : "",
                     elsewhere.missed));
+  }
+  if (control.pause != PauseKind::none) {
+    const bool are_finished =
+        co_await job->wait_for(await_earlier_writes(&job->server, began, &job->client));
+    if (!are_finished || elsewhere.is_writing) {
+      co_return reject(
+          "UNKNOWN the pause is in effect, but earlier writes may still be applied: check the "
+          "cluster's health, and repeat the command");
+    }
   }
   write_control_reply(control, killed, job->reply);
   co_return {};

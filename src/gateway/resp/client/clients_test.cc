@@ -102,6 +102,21 @@ TEST_F(Clients, APauseOfWritesLetsReadsPass) {
   EXPECT_NE(client->command("INFO clients").find("blocked_clients:0\r\n"), std::string::npos);
 }
 
+TEST_F(Clients, APauseIsConfirmedWhenTheEarlierWritesHaveFinished) {
+  const auto waiter = world.connect();
+  EXPECT_EQ(waiter->command("BLPOP list 0"), "");
+  world.router.hold = true;
+  EXPECT_EQ(other->command("RPUSH list a"), "");
+  EXPECT_EQ(client->command("CLIENT PAUSE 100000 WRITE"), "");
+  world.run(Duration::milliseconds(3100));
+  EXPECT_TRUE(client->take().starts_with("-UNKNOWN the pause is in effect"));
+  EXPECT_EQ(client->command("CLIENT PAUSE 100000 WRITE"), "");
+  world.router.hold = false;
+  world.router.release();
+  world.run(Duration::milliseconds(100));
+  EXPECT_EQ(other->take() + client->take(), ":1\r\n+OK\r\n");
+}
+
 TEST_F(Clients, APauseOfEverythingEndsAtItsTime) {
   client->command("CONFIG SET timeout 1");
   EXPECT_EQ(client->command("CLIENT PAUSE 3000"), "+OK\r\n");

@@ -10,6 +10,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 
 namespace ostraka::gateway::resp {
 
@@ -35,6 +36,12 @@ class Pause {
   void begin(PauseKind kind, base::Instant until);
   void end();
 
+  // A write may still be applied after it has ended like this.
+  void note_unknown_outcome() { unknown_at_ = executor_.now(); }
+  [[nodiscard]] bool has_unknown_outcome_since(base::Instant since) const {
+    return unknown_at_.has_value() && *unknown_at_ >= since;
+  }
+
   // Called when waiting connections should check again.
   std::function<void()> on_over;
 
@@ -44,6 +51,7 @@ class Pause {
   bool is_asked_ = false;
   bool is_always_asked_ = false;
   base::Instant until_;
+  std::optional<base::Instant> unknown_at_;
   std::unique_ptr<port::Timer> timer_;  // created by the first pause
 };
 

@@ -553,30 +553,6 @@ bool Connection::take_long_get(Slot& slot, base::ByteView results) {
   return long_gets_->take(slot, results);
 }
 
-// The messages of a script or transaction are published when its answer is rendered.
-void Connection::on_answer_lost(const Slot& slot) {
-  const auto has_message = [](const TransactionPart& part) { return !part.published.empty(); };
-  if (slot.transaction != nullptr ? std::ranges::any_of(slot.transaction->parts, has_message)
-                                  : may_carry_messages(slot)) {
-    server_.channels.publish_gap(kGapOfPublishers);
-  }
-}
-
-void Connection::on_complete(Slot& slot, const base::Result<base::ByteView>& results) {
-  if (is_answer_lost(results, socket_.is_open()) && !slot.read_only) [[unlikely]] {
-    on_answer_lost(slot);
-  }
-  if (!socket_.is_open()) {
-    slot.done = true;  // recycled with the pipeline
-    return;
-  }
-  if (results.has_value() ? take_long_get(slot, *results) : retry_.park(slot, results.error())) {
-    return;
-  }
-  pipeline_.write_reply(slot, results);
-  end_slot(slot);
-}
-
 // The reply has been written, to the output or to the slot.
 void Connection::end_slot(Slot& slot) {
   slot.done = true;

@@ -74,6 +74,8 @@ class Connection final : public port::StreamHandler,
   void kill();
   // Resumes processing commands after a pause.
   void end_pause();
+  // See ServerContext::is_writing.
+  [[nodiscard]] bool is_writing(base::Instant begun_by, bool ignores_job) const;
   // One of databases 0 to 15 has moved to another keyspace, or is about to.
   void on_databases_changed();
 
@@ -120,7 +122,7 @@ class Connection final : public port::StreamHandler,
   void wait_for_pause();
   void resume_reading_next_turn();
   void refuse_protocol_error();
-  void on_answer_lost(const Slot& slot);
+  void on_answer_lost(const Slot& slot, bool is_unknown);
   void count_memory();
   void end(bool at_once);
   void finish();

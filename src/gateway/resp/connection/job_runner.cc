@@ -39,6 +39,8 @@ class JobRunner::JobCall final : public router::Call {
     }
     if (!results.has_value() && !is_answer_lost(results, true)) {
       runner_.may_owe_messages_ = false;
+    } else if (!results.has_value() && !read_only) {
+      runner_.server_.pause.note_unknown_outcome();
     }
     if (!runner_.socket_.is_open()) {
       return;

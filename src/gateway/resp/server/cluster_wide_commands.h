@@ -24,6 +24,9 @@ port::Task<std::string> answer_across_cluster(JobContext* job, CommandId id, Arg
 // client_control_commands.cc: CLIENT KILL, PAUSE and UNPAUSE.
 [[nodiscard]] bool is_client_control_local(const ServerContext& server, Arguments args);
 JobTask<> run_client_control(JobContext* job, Arguments args);
+// See Server::finish_writes(). The job of `caller`, which may be null, is the pause itself.
+port::Task<bool> await_earlier_writes(ServerContext* server, base::Instant paused_at,
+                                      const ClientState* caller);
 // For a command from another address. Returns the number of clients killed.
 std::uint64_t control_local_clients(ServerContext& server, Arguments args);
 

@@ -61,6 +61,9 @@ struct ServerContext {
   // result is valid until the stream is closed.
   std::function<ClientState&(std::unique_ptr<port::Stream>, const ClientState&)> connect_handle =
       {};
+  // Whether a write that began by the given time is still running. The job of the given client, if
+  // any, does not count.
+  std::function<bool(base::Instant, const ClientState*)> is_writing = {};
   Pause pause{executor};
   DatabaseMigrations moves = {};
   Monitors monitors = {};
