@@ -41,12 +41,35 @@ def check_many_bytes(node):
     assert len(entries) == 5
 
 
+def check_claim_of_many_pending(node):
+    fill = "for i = 1, 5000 do redis.call('XADD', KEYS[1], '*', 'f', 'v') end"
+    ask(node, 0, ("XGROUP", "CREATE", "p", "g", 0, "MKSTREAM"), ("XADD", "p", 1, "f", "v"))
+    while ask(node, 0, ("XPENDING", "p", "g"))[0][0] <= 100_000:
+        ask(node, 0, ("EVAL", fill, 1, "p"), (*READ, "STREAMS", "p", ">"))
+    for options in (("CLAIM", 0, "COUNT", 1), ("CLAIM", 3_600_000, "BLOCK", 10)):
+        assert "use XAUTOCLAIM" in refusal(node, 0, *READ, *options, "STREAMS", "p", ">")
+
+
+def check_exact_trimming(node):
+    """With 1,000 groups, DELREF and ACKED examine at most 1,000 entries."""
+    ask(node, 0, *(("XADD", "t", number, "f", "v") for number in range(1, 1501)),
+        *(("XGROUP", "CREATE", "t", number, "$") for number in range(1000)))
+    for words in (("XTRIM", "t", "MAXLEN", 499, "DELREF"), ("XTRIM", "t", "MINID", 1002, "DELREF"),
+                  ("XADD", "t", "MAXLEN", 500, "DELREF", "*", "f", "v")):
+        assert "trim in steps" in refusal(node, 0, *words), words
+    assert ask(node, 0, ("XLEN", "t"), ("XTRIM", "t", "MAXLEN", 1498, "ACKED"),
+               ("XTRIM", "t", "MINID", 5, "DELREF"),
+               ("XTRIM", "t", "MAXLEN", 0)) == [1500, 2, 2, 1496]
+
+
 def main():
     with running(1) as cluster:
         create_keyspace(cluster, "ranges", SHARDED, "--partition", "range", "--split-at", "m",
                         "--replicas", 1)
         check_many_entries(cluster.nodes[0])
         check_many_bytes(cluster.nodes[0])
+        check_claim_of_many_pending(cluster.nodes[0])
+        check_exact_trimming(cluster.nodes[0])
     print("ok")
 
 

@@ -78,8 +78,8 @@ bool encode(const EncodeContext& context, Arguments args, bool peeks, Plan& plan
       codec::append_item(others, args[at]);
     }
   }
-  const bool is_whole =
-      !peeks && context.server.info.cluster_version() >= model::kClusterVersionWholeStreamReads;
+  const bool is_whole = (!peeks || claims) && context.server.info.cluster_version() >=
+                                                  model::kClusterVersionWholeStreamReads;
   const bool counts_exactly =
       of_group && context.server.info.cluster_version() >= model::kClusterVersionStreamLag;
   const OpCode read = of_group ? OpCode::stream_read_group : OpCode::stream_read;

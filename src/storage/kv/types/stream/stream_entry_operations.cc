@@ -4,6 +4,7 @@
 #include "codec/types/collection.h"
 #include "codec/types/stream_options.h"
 #include "storage/kv/apply/limits.h"
+#include "storage/kv/apply/memory_limits.h"
 #include "storage/kv/types/stream/stream_references.h"
 
 #include <algorithm>
@@ -78,6 +79,18 @@ base::Result<std::uint64_t> excess_of(const Stream& stream, const codec::Operati
   return std::min(count, kElementsMax);
 }
 
+// Returns true, and writes the failure, if an exact trimming would remove only a part.
+base::Result<bool> refuses_trimming(const ShardState& state, Stream& stream,
+                                    const codec::Operation& operation, codec::ResultWriter& out) {
+  OSTRAKA_ASSIGN(const bool exceeds,
+                 limits_memory(state) ? exceeds_trim_limit(stream, operation) : false);
+  if (exceeds) {
+    out.failure(Failure::refused,
+                "ERR exact trimming would examine too many entries: trim in steps, or with ~");
+  }
+  return exceeds;
+}
+
 // Returns the number of entries removed.
 base::Result<std::uint64_t> trim_entries(Stream& stream, const codec::Operation& operation) {
   if (has_option(operation, codec::kStreamReferences)) {
@@ -117,6 +130,11 @@ base::Status StreamEntryOperations::add(const Operation& operation, Writer& out)
     out.failure(Failure::id_not_above);
     return {};
   }
+  OSTRAKA_ASSIGN(const bool is_refused,
+                 refuses_trimming(context_.keys.state(), stream, operation, out));
+  if (is_refused) {
+    return {};
+  }
   OSTRAKA_TRY(stream.append(*id, operation.value));
   OSTRAKA_ASSIGN(const std::uint64_t excess, trim_entries(stream, operation));
   OSTRAKA_TRY(context_.commit(stream));
@@ -135,6 +153,11 @@ base::Status StreamEntryOperations::trim(const Operation& operation, Writer& out
   OSTRAKA_ASSIGN(const Found found, stream.edit(operation.keyspace, operation.key));
   if (found == Found::other_type) {
     out.failure(Failure::wrong_type);
+    return {};
+  }
+  OSTRAKA_ASSIGN(const bool is_refused,
+                 refuses_trimming(context_.keys.state(), stream, operation, out));
+  if (is_refused) {
     return {};
   }
   std::uint64_t excess = 0;

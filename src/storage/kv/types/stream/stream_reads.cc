@@ -36,8 +36,8 @@ using Found = Stream::Found;
 
 // Entries delivered per stream by an operation without kStreamWhole.
 constexpr std::uint64_t kDeliveredMax = 10'000;
-// Pending entries are not indexed by delivery time, so CLAIM examines only those with the lowest
-// IDs.
+// Pending entries are not indexed by delivery time, so CLAIM examines them all. With more,
+// an operation with kStreamWhole fails, and any other examines those with the lowest IDs.
 constexpr std::uint64_t kClaimExaminedMax = 100'000;
 
 StreamStart kind_of(base::ByteView mark) { return static_cast<StreamStart>(mark.front()); }
@@ -234,6 +234,15 @@ base::Result<bool> admits(const Reading& reading, const typename Reading::Place&
                   missing_group(place.key, reading.group));
       return false;
     }
+  }
+  if (reading.of_group && kind_of(place.mark) == StreamStart::group &&
+      has_option(*reading.operation, codec::kStreamClaimFirst) &&
+      has_option(*reading.operation, codec::kStreamWhole) &&
+      group.head().pending > kClaimExaminedMax) {
+    out.failure(Failure::refused,
+                "ERR the group has more than 100000 pending entries, too many for CLAIM: use "
+                "XAUTOCLAIM");
+    return false;
   }
   if (kind_of(place.mark) == StreamStart::refusal) {
     out.failure(Failure::refused, place.mark.substr(1));

@@ -132,15 +132,15 @@ struct TrimTarget {
   StreamId last = codec::kStreamIdMax;
 };
 
-TrimTarget trim_target_of(const Stream& stream, const codec::Operation& operation) {
+TrimTarget trim_target_of(std::uint64_t size, const codec::Operation& operation) {
   TrimTarget target;
   if (has_option(operation, codec::kStreamTrimLength)) {
     const auto length = static_cast<std::uint64_t>(std::max<std::int64_t>(operation.number, 0));
-    target.count = stream.size() - std::min(stream.size(), length);
+    target.count = size - std::min(size, length);
   } else if (has_option(operation, codec::kStreamTrimId)) {
     const std::optional<StreamId> last = codec::previous_id(codec::decode_stream_id(
         operation.key2.substr(operation.key2.size() - codec::kStreamIdBytes)));
-    target = {.count = last.has_value() ? stream.size() : 0, .last = last.value_or(StreamId())};
+    target = {.count = last.has_value() ? size : 0, .last = last.value_or(StreamId())};
   }
   if (has_option(operation, codec::kStreamTrimApproximate) && operation.number2 > 0) {
     target.count = std::min(target.count, static_cast<std::uint64_t>(operation.number2));
@@ -201,12 +201,45 @@ base::Status remove_each_entry(const StreamContext& context, const codec::Operat
   return context.commit(stream);
 }
 
+base::Result<bool> exceeds_trim_limit(Stream& stream, const codec::Operation& operation) {
+  const std::uint64_t added = operation.code == codec::OpCode::stream_add ? 1 : 0;
+  const std::uint64_t limit = has_option(operation, codec::kStreamReferences)
+                                  ? referenced_entries_max(stream)
+                                  : kElementsMax;
+  if (stream.size() + added <= limit || has_option(operation, codec::kStreamTrimApproximate)) {
+    return false;
+  }
+  const TrimTarget target = trim_target_of(stream.size() + added, operation);
+  const bool may_keep = has_option(operation, codec::kStreamOnlyAcknowledged);
+  if (target.count == 0 || (!may_keep && has_option(operation, codec::kStreamTrimLength))) {
+    return target.count > limit;
+  }
+  ReferencingGroups groups(stream, operation);
+  if (may_keep) {
+    OSTRAKA_TRY(groups.load());
+  }
+  std::uint64_t examined = added;  // the new entry may be trimmed too
+  std::uint64_t removed = 0;
+  ElementIterator iter = stream.iter({}, std::min(target.last, groups.last_removable()));
+  for (; iter.valid() && removed < target.count; iter.next()) {
+    if (++examined > limit) {
+      return true;
+    }
+    // With ACKED, release() only reads.
+    OSTRAKA_ASSIGN(const bool is_released,
+                   may_keep ? groups.release(codec::decode_stream_id(iter.key())) : true);
+    removed += is_released ? 1 : 0;
+  }
+  OSTRAKA_TRY(iter.status());
+  return false;
+}
+
 base::Result<std::uint64_t> trim_with_references(Stream& stream,
                                                  const codec::Operation& operation) {
   // IDs are read in batches, because a removal invalidates the iterator.
   constexpr std::uint64_t kBatchMin = 16;
   constexpr std::uint64_t kBatchMax = 1024;
-  const TrimTarget target = trim_target_of(stream, operation);
+  const TrimTarget target = trim_target_of(stream.size(), operation);
   std::uint64_t lookups_left = referenced_entries_max(stream);
   std::uint64_t removed = 0;
   if (target.count == 0 || lookups_left == 0) {

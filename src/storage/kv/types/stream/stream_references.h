@@ -20,6 +20,11 @@ namespace ostraka::kv {
                                              const codec::Operation& operation,
                                              codec::ResultWriter& out);
 
+// Whether the exact trimming of a stream_add or stream_trim, with or without kStreamReferences,
+// would stop at its limit. Call it before anything is changed.
+[[nodiscard]] base::Result<bool> exceeds_trim_limit(Stream& stream,
+                                                    const codec::Operation& operation);
+
 // Trims for a stream_add or stream_trim with one of kStreamReferences, and returns the number of
 // entries removed. The caller commits the stream.
 [[nodiscard]] base::Result<std::uint64_t> trim_with_references(Stream& stream,
