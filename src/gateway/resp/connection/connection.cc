@@ -553,18 +553,6 @@ bool Connection::take_long_get(Slot& slot, base::ByteView results) {
   return long_gets_->take(slot, results);
 }
 
-void Connection::on_complete(Slot& slot, const base::Result<base::ByteView>& results) {
-  if (!socket_.is_open()) {
-    slot.done = true;  // recycled with the pipeline
-    return;
-  }
-  if (results.has_value() ? take_long_get(slot, *results) : retry_.park(slot, results.error())) {
-    return;
-  }
-  pipeline_.write_reply(slot, results);
-  end_slot(slot);
-}
-
 // The reply has been written, to the output or to the slot.
 void Connection::end_slot(Slot& slot) {
   slot.done = true;
