@@ -51,6 +51,13 @@ class LongWork {
       end_slice();
     }
   }
+  // Counts the further steps that reading a large value is worth.
+  static void count_bytes(std::size_t bytes) {
+    steps_left_ -= static_cast<std::int64_t>(bytes / kReadBytesPerStep);
+    if (steps_left_ < 0) [[unlikely]] {
+      end_slice();
+    }
+  }
   // While this is true, reads of keys and rows must fail with stopped().
   [[nodiscard]] static bool is_stopping() { return steps_left_ < 0; }
   [[nodiscard]] static std::unexpected<base::Error> stopped();
@@ -129,6 +136,7 @@ class LongWork {
   struct Runner;
   enum class Pace : std::uint8_t { slices, to_end, stopping };
   static constexpr std::int64_t kUnlimited = std::numeric_limits<std::int64_t>::max();
+  static constexpr std::size_t kReadBytesPerStep = 4096;
   // A repeated trial is wasted, so it is longer than a slice.
   static constexpr std::int64_t kSlicesOfTrial = 8;
 

@@ -118,6 +118,15 @@ TEST_F(LongWorkTest, AnEntryIsInvisibleUntilItsLastTurn) {
   EXPECT_EQ(machine_.state_hash(), leader_.hash());
 }
 
+TEST_F(LongWorkTest, AFewReadsOfALargeValueTakeSeveralTurns) {
+  const std::string value(100'000, 'v');
+  leader_.run(op(OpCode::set, "large", value));
+  catch_up();
+  const Operation exists = op(OpCode::exists, "large");
+  leader_.run({exists, exists, exists, exists});
+  EXPECT_GE(catch_up(), 4);
+}
+
 TEST_F(LongWorkTest, AReloadAtAnyTurnLeavesNoPartOfTheEntry) {
   leader_.run({op(OpCode::increment, "counter"), kCopy});
   for (int turns = 1; machine_.applied() < leader_.last(); turns += 37) {

@@ -64,7 +64,11 @@ base::Result<bool> LiveKeys::load(CachedRecord& record) {
 base::Result<bool> LiveKeys::find(model::KeyspaceId keyspace, base::ByteView key,
                                   LiveRecord& live) {
   select(keyspace, key);
-  return state_.caches.is_on() ? find_in_cache(live) : find_selected(live);
+  base::Result<bool> found = state_.caches.is_on() ? find_in_cache(live) : find_selected(live);
+  if (keyspace < model::kPartitionedEnd) [[likely]] {
+    LongWork::count_bytes(live.value.size());
+  }
+  return found;
 }
 
 base::Result<bool> LiveKeys::find_in_cache(LiveRecord& live) {

@@ -70,7 +70,9 @@ base::Result<bool> Elements::get(base::ByteView row, std::string& value) const {
   if (const RowCache::Known known = cache_.find(row, value); known != RowCache::Known::nothing) {
     return known == RowCache::Known::present;
   }
-  return get_applied(row, value);
+  base::Result<bool> found = get_applied(row, value);
+  LongWork::count_bytes(value.size());
+  return found;
 }
 
 base::Result<bool> Elements::get_applied(base::ByteView row, std::string& value) const {
