@@ -19,6 +19,8 @@ def test_values_beyond_the_limit():
         cluster.wait_for_leader()
         with node.client() as client, contextlib.suppress(OSError):
             client.call("SET", "small", "kept")
+            # The node refuses large writes that exceed the limit that it knows.
+            resource.prlimit(node.process.pid, resource.RLIMIT_AS, (200 << 20, 200 << 20))
             for number in range(10):
                 client.pipeline([("SET", f"large{number}", b"v" * 60_000_000)])
         wait_until(node.has_ended, "the node ends")

@@ -211,7 +211,8 @@ def read_database_that_is_not_here(_, endpoint):
         redis.ask("SET", "k", "twenty")
         for command in ("psync", "info"):
             redis.ask("ACL", "SETUSER", "default", f"-{command}")
-            told = run("import", f"redis://{server.endpoint}", "--endpoint", endpoint, code=1)
+            told = run("import", f"redis://{server.endpoint}", "--endpoint", endpoint,
+                       "--key-by-key", code=1)
             assert "database 20" in told and "nothing was written" in told, told
 
 

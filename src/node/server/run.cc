@@ -461,7 +461,6 @@ MemoryLimit prepare_process() {
   ignore_harmless_signals();
   MemoryLimit memory = find_memory_limit();
   exit_when_out_of_memory(memory);
-  conserve_address_space();
   return memory;
 }
 

@@ -15,14 +15,9 @@
 #include <csignal>
 #include <filesystem>
 #include <fstream>
-#include <memory>
 #include <new>
 #include <tuple>
 #include <utility>
-
-// Null unless the program is linked with jemalloc.
-extern "C" [[gnu::weak]] int mallctl(const char* name, void* old_value, std::size_t* old_size,
-                                     void* new_value, std::size_t new_size);
 
 namespace ostraka::server {
 namespace {
@@ -116,20 +111,6 @@ std::uint64_t allocated_bytes() {
   std::uint64_t of_files = 0;
   std::ifstream("/proc/self/statm") >> mapped >> resident >> of_files;
   return (resident - of_files) * static_cast<std::uint64_t>(::sysconf(_SC_PAGESIZE));
-}
-
-// Blocks from this size on share one arena, which exists only after the first of them.
-void conserve_address_space() {
-  std::size_t large_bytes = std::size_t{8} << 20;
-  const auto block = std::make_unique_for_overwrite<char[]>(large_bytes);
-  void* address = block.get();
-  unsigned arena = 0;
-  std::size_t size = sizeof arena;
-  if (mallctl != nullptr &&
-      mallctl("arenas.lookup", &arena, &size, static_cast<void*>(&address), sizeof address) == 0) {
-    std::ignore = mallctl(fmt::format("arena.{}.retain_grow_limit", arena).c_str(), nullptr,
-                          nullptr, &large_bytes, sizeof large_bytes);
-  }
 }
 
 MemorySizes scale_defaults(MemorySizes full, std::uint64_t limit_bytes) {

@@ -25,9 +25,6 @@ struct MemoryLimit {
 [[nodiscard]] MemoryLimit find_memory_limit();
 // The process's resident memory, without the files that it maps.
 [[nodiscard]] std::uint64_t allocated_bytes();
-// jemalloc maps ever larger regions for large blocks, so a few large requests would take four times
-// their memory in address space. This makes it map only what it needs.
-void conserve_address_space();
 
 // The most that a record cache can address.
 inline constexpr std::size_t kRecordCacheBytesMax = std::size_t{32} << 30;
