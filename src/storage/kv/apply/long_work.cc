@@ -50,7 +50,7 @@ struct LongWork::Runner {
   }
 
   // Most work ends in its first slice, so all shards of a thread share one stack.
-  static thread_local std::unique_ptr<Runner> spare;
+  static thread_local std::unique_ptr<Runner> spare_;
 
   base::Fiber fiber{&Runner::run_jobs, this};
   Job job;
@@ -59,7 +59,7 @@ struct LongWork::Runner {
   std::optional<base::Status> outcome;
 };
 
-thread_local std::unique_ptr<LongWork::Runner> LongWork::Runner::spare;
+thread_local std::unique_ptr<LongWork::Runner> LongWork::Runner::spare_;
 constinit thread_local LongWork* LongWork::running_ = nullptr;
 
 LongWork::LongWork(const AppliedState& applied, const WriteBuffer& buffer,
@@ -167,7 +167,7 @@ void LongWork::begin(Owner owner, Job job) {
   before_ = position();
   owner_ = owner;
   suspensions_ = 0;
-  runner_ = Runner::spare != nullptr ? std::move(Runner::spare) : std::make_unique<Runner>();
+  runner_ = Runner::spare_ != nullptr ? std::move(Runner::spare_) : std::make_unique<Runner>();
   runner_->job = std::move(job);
 }
 
@@ -195,7 +195,7 @@ base::Status LongWork::close() {
   runner_->job = nullptr;
   clear_and_trim(runner_->command);
   clear_and_trim(runner_->results);
-  Runner::spare = std::move(runner_);
+  Runner::spare_ = std::move(runner_);
   owner_ = nullptr;
   return outcome;
 }
