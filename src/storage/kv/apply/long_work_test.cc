@@ -164,7 +164,7 @@ TEST_F(LongWorkTest, AnEntryThatWasFinishedForAnIngestStillReportsItsResult) {
 
 TEST_F(LongWorkTest, AReadSeesOneStateAndThenLetsTheWaitingEntryGoFirst) {
   const std::string all = command({members_of("set")});
-  const std::string again = all;
+  const std::string again = command({members_of("set")});  // of another reader
   const std::string expected = leader_.read(members_of("set"));
   std::string results;
   ASSERT_FALSE(read_turn(all, results));
