@@ -99,7 +99,13 @@ TEST_F(LaggingLeader, DoesNotTakeAnUnreadableDirectoryForAnEmptyOne) {
     return leader().has_value() && replica(3)->leader() == machines_[*leader()]->node->id();
   }));
   // The voters cannot load the users, so only another node accepts the request.
-  EXPECT_THAT(post(3, "member/remove", R"({"name":"n5"})"), HasSubstr("cannot read the directory"));
+  // Each damaged leader first tries the other voters.
+  std::string answer;
+  for (int attempt = 0; attempt < 30 && (answer.empty() || answer.contains("_leader")); ++attempt) {
+    wait(Duration::seconds(1));
+    answer = post(3, "member/remove", R"({"name":"n5"})");
+  }
+  EXPECT_THAT(answer, HasSubstr("cannot read the directory"));
 }
 
 }  // namespace

@@ -107,14 +107,22 @@ TEST_F(FollowFaultsTest, ABacklogIsAppliedInSeveralTransactionsOfWholeTimestamps
             .keyspace = keyspace_in("b", "orders")->id,
             .flags = codec::flags_for(codec::DataType::list),
             .key = "list"});
-  await_progress([&](const Progress& /*record*/) {
-    codec::ResultValue length;
-    const std::string results = ask("b1", read).value_or("");
-    if (codec::ResultReader(results).take(length)) {
-      lengths.insert(length.integer);
+  // A read through the router may wait for the locks of all these transactions.
+  const std::string command = read.take();
+  store::Store& store = *machine("b1").node->store();
+  for (const base::Instant end = scheduler_.now() + Duration::seconds(15); !lengths.contains(4'000);
+       run_for(Duration::microseconds(100))) {
+    ASSERT_LT(scheduler_.now(), end);
+    for (const model::ShardId shard : store.shards()) {
+      std::string results;
+      kv::StateMachine& state = store.find(shard)->state_machine();
+      if (codec::ResultValue length;
+          state.read(command, results, nullptr, kv::IntentCheck::ignored).has_value() &&
+          codec::ResultReader(results).take(length) && length.kind == codec::ValueKind::integer) {
+        lengths.insert(length.integer);
+      }
     }
-    return length.integer == 4'000;
-  });
+  }
   EXPECT_GT(lengths.size(), 2U);
   EXPECT_THAT(lengths, ::testing::IsSubsetOf({0, 1'000, 2'000, 3'000, 4'000}));
 }
