@@ -191,7 +191,8 @@ void LongWork::enter(Pace pace) {
 }
 
 base::Status LongWork::close() {
-  base::Status outcome = std::exchange(runner_->outcome, std::nullopt).value_or(stopped());
+  std::optional<base::Status> ended = std::exchange(runner_->outcome, std::nullopt);
+  base::Status outcome = ended.has_value() ? *std::move(ended) : stopped();
   runner_->job = nullptr;
   clear_and_trim(runner_->command);
   clear_and_trim(runner_->results);
