@@ -18,6 +18,9 @@
 #endif
 #endif
 
+// With _FORTIFY_SOURCE, the usual name refuses to jump to another stack.
+extern "C" [[noreturn]] void unchecked_longjmp(std::jmp_buf to, int value) __asm__("_longjmp");
+
 namespace ostraka::base {
 namespace {
 
@@ -34,12 +37,12 @@ Fiber::Fiber(Function function, void* argument) : function_(function), argument_
   OSTRAKA_ASSERT(mapped != MAP_FAILED, "there is address space for a stack");
   OSTRAKA_ASSERT(::mprotect(mapped, kGuardBytes, PROT_NONE) == 0, "a stack has an end");
   memory_ = static_cast<char*>(mapped);
-  OSTRAKA_ASSERT(::getcontext(&inside_) == 0, "getcontext has no reason to fail");
-  inside_.uc_stack.ss_sp = memory_ + kGuardBytes;
-  inside_.uc_stack.ss_size = kStackBytes;
-  inside_.uc_link = nullptr;
+  OSTRAKA_ASSERT(::getcontext(&inside_.whole) == 0, "getcontext has no reason to fail");
+  inside_.whole.uc_stack.ss_sp = memory_ + kGuardBytes;
+  inside_.whole.uc_stack.ss_size = kStackBytes;
+  inside_.whole.uc_link = nullptr;
   const auto self = reinterpret_cast<std::uintptr_t>(this);
-  ::makecontext(&inside_, reinterpret_cast<void (*)()>(&Fiber::begin), 2,
+  ::makecontext(&inside_.whole, reinterpret_cast<void (*)()>(&Fiber::begin), 2,
                 static_cast<unsigned>(self >> 32U), static_cast<unsigned>(self));
 #ifdef OSTRAKA_TSAN
   thread_inside_ = __tsan_create_fiber(0);
@@ -62,6 +65,23 @@ void Fiber::begin(unsigned high, unsigned low) {
   OSTRAKA_UNREACHABLE("the function of a fiber does not return");
 }
 
+// swapcontext() makes a system call for the signal mask, which would double the cost of a script's
+// command. The sanitizers cannot follow the cheaper jump.
+void Fiber::switch_context(Context& from, Context& to) {
+#if defined(OSTRAKA_ASAN) || defined(OSTRAKA_TSAN)
+  ::swapcontext(&from.whole, &to.whole);
+#else
+  from.has_registers = true;
+  if (_setjmp(from.registers) != 0) {
+    return;
+  }
+  if (to.has_registers) {
+    unchecked_longjmp(to.registers, 1);
+  }
+  ::setcontext(&to.whole);
+#endif
+}
+
 void Fiber::enter() {
 #ifdef OSTRAKA_TSAN
   thread_outside_ = __tsan_get_current_fiber();
@@ -71,7 +91,7 @@ void Fiber::enter() {
   void* fake_stack = nullptr;
   __sanitizer_start_switch_fiber(&fake_stack, memory_ + kGuardBytes, kStackBytes);
 #endif
-  ::swapcontext(&outside_, &inside_);
+  switch_context(outside_, inside_);
 #ifdef OSTRAKA_ASAN
   __sanitizer_finish_switch_fiber(fake_stack, nullptr, nullptr);
 #endif
@@ -84,7 +104,7 @@ void Fiber::leave() {
 #ifdef OSTRAKA_ASAN
   __sanitizer_start_switch_fiber(&fake_stack_, outside_stack_, outside_size_);
 #endif
-  ::swapcontext(&inside_, &outside_);
+  switch_context(inside_, outside_);
 #ifdef OSTRAKA_ASAN
   __sanitizer_finish_switch_fiber(fake_stack_, &outside_stack_, &outside_size_);
 #endif

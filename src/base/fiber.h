@@ -8,6 +8,7 @@
 
 #include <ucontext.h>
 
+#include <csetjmp>
 #include <cstddef>
 
 namespace ostraka::base {
@@ -27,13 +28,20 @@ class Fiber {
   void leave();
 
  private:
+  struct Context {
+    ucontext_t whole = {};
+    std::jmp_buf registers = {};
+    bool has_registers = false;
+  };
+
+  static void switch_context(Context& from, Context& to);
   static void begin(unsigned high, unsigned low);
 
   Function function_;
   void* argument_;
   char* memory_;  // a guard page, then the stack
-  ucontext_t inside_ = {};
-  ucontext_t outside_ = {};
+  Context inside_;
+  Context outside_;
   // State for the sanitizers' fiber annotations.
   [[maybe_unused]] void* fake_stack_ = nullptr;
   [[maybe_unused]] const void* outside_stack_ = nullptr;
