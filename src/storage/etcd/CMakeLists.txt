@@ -49,7 +49,7 @@ ostraka_module(
     internal/staged_rows.h
     internal/transaction.h
     internal/validation.h
-  DEPS base codec/etcd
+  DEPS base codec codec/etcd
   TESTS
     auth/auth_test.cc
     extension_test.cc
@@ -57,6 +57,5 @@ ostraka_module(
     store_model_test.cc
     store_test.cc
     store_world_test.h
-  TEST_DEPS codec
   FUZZ auth/auth_fuzz.cc store_fuzz.cc
   TEST_DATA testdata)

@@ -130,6 +130,7 @@ ostraka_module(
     state/write_buffer.cc
     apply/script_operations.cc
     apply/memory_limits.cc
+    apply/applier_long_entries.cc
     apply/long_work.cc
     apply/cluster_records.cc
     stored_shards.cc

@@ -43,10 +43,6 @@ namespace {
 // (gateway::resp::ConnectionLimits::output_bytes_max).
 constexpr std::size_t kReadBytesMax = std::size_t{256} << 20;
 
-bool is_of_missing_table(base::ErrorCode code) {
-  return code == base::ErrorCode::not_in_memory || codec::is_store_error(code);
-}
-
 }  // namespace
 
 class StateMachine::Impl {
@@ -130,7 +126,9 @@ class StateMachine::Impl {
     if (!state.work.has_entry()) {
       state.changes.end();
     }
-    if (!status.has_value() && shared != nullptr && is_of_missing_table(status.error().code)) {
+    if (!status.has_value() && shared != nullptr &&
+        (status.error().code == base::ErrorCode::not_in_memory ||
+         codec::is_store_error(status.error().code))) {
       if (const base::Status undone = applier.is_inside_entry() ? load() : base::Status();
           !undone.has_value()) {
         failure = undone.error();
@@ -348,8 +346,7 @@ base::Status StateMachine::write_out() {
 
 void StateMachine::wait_for_write() {
   impl_->state.work.settle();
-  // Refused writes stay buffered.
-  std::ignore = impl_->state.buffer.wait_for_write();
+  std::ignore = impl_->state.buffer.wait_for_write();  // refused writes stay buffered
 }
 
 model::LogIndex StateMachine::stored() const {
@@ -528,9 +525,8 @@ std::uint64_t StateMachine::approximate_bytes(model::KeyspaceId keyspace) {
   port::FamilyRange keys{.family = port::Family::data, .lower = {}, .upper = {}};
   versioned::append_prefix(keys.lower, impl_->state.prefix(keyspace));
   versioned::append_prefix_end(keys.upper, impl_->state.prefix(keyspace));
-  port::FamilyRange elements = keys;
-  elements.family = kElementFamily;
-  return engine().approximate_bytes(keys) + engine().approximate_bytes(elements);
+  return engine().approximate_bytes(keys) +
+         engine().approximate_bytes({kElementFamily, keys.lower, keys.upper});
 }
 
 std::vector<port::FamilyRange> StateMachine::ranges() const {
@@ -562,8 +558,8 @@ base::Status StateMachine::erase(bool leaves_tombstone) {
                std::string(1, static_cast<char>(kMetaFormatVersion)));
   }
   OSTRAKA_TRY(impl_->state.engine.write(*batch));
-  const auto loaded = load();
-  return loaded.has_value() ? base::Status() : std::unexpected(loaded.error());
+  OSTRAKA_TRY(load());
+  return {};
 }
 
 base::Status StateMachine::become_log_only() {
