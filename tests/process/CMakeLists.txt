@@ -114,7 +114,6 @@ ostraka_full_only(process.expensive_commands)
 ostraka_process_test(small_memory)
 ostraka_full_only(process.small_memory)
 ostraka_process_test(long_commands)
-ostraka_full_only(process.long_commands)
 ostraka_process_test(client_tracking)
 ostraka_process_test(queues)
 ostraka_process_test(event_loop)
@@ -309,7 +308,7 @@ ostraka_process_engine_test(upgrade)
 foreach(name IN ITEMS
     largest many_connections disk_full small_disk log_full corruption repair lost_tail unhealthy_leader
     nemesis thousand_shards released_data released_keyspaces upgrade upgrade.multi-paxos upgrade.zab
-    short_scan snapshot_rate)
+    short_scan snapshot_rate long_commands)
   if(TEST process.${name})
     set_tests_properties(process.${name} PROPERTIES LABELS "process;alone")
   endif()
@@ -338,4 +337,4 @@ ostraka_full_only(process.store_changes process.standby_stores process.released_
 ostraka_full_only(process.python_apps process.node_apps process.queues process.thousand_shards
                   process.many_connections process.repeated_keys process.largest
                   process.small_disk)
-ostraka_full_only(process.s3_backup process.backup_schedule)
+ostraka_full_only(process.s3_backup process.backup_schedule process.long_commands)

@@ -37,10 +37,11 @@ def main():
         node.start()
         create_keyspace(cluster, "streamed", DATABASE, "--shards", 1, "--replicas", 1,
                         "--changes", "1h")
-        for number in range(3):
+        wait_until(lambda: is_done(node, next(requests(0))), "the largest value is stored")
+        for number in range(1, 4):
             for commands in requests(number):
                 print(commands[0][0], is_done(node, commands), peak_mega(node), "MB", flush=True)
-        wait_until(lambda: is_done(node, next(requests(3))), "the largest value is stored")
+        wait_until(lambda: is_done(node, [("SET", "last", b"v" * (16 * MEGA))]), "writes go on")
         assert peak_mega(node) <= AVAILABLE_MEGA, peak_mega(node)
     print("ok")
 
