@@ -35,14 +35,16 @@ def check_order(old, primary_first):
             deployment.check(parts)
 
         deployment.create()
-        cursor = stream_end(deployment.primary)
-        write()
         sides = [[deployment.primary], [deployment.standby, deployment.site]]
         for side in sides if primary_first else reversed(sides):
+            # A cluster that becomes a standby may refuse the IDs that it gave out before.
+            cursor, first = stream_end(deployment.primary), len(parts)
+            write()
             for cluster in side:
                 upgrade(cluster, write)
             write()
-            assert {f"text:{part}" for part in parts} <= changed_keys(deployment.primary, cursor)
+            changed = changed_keys(deployment.primary, cursor)
+            assert {f"text:{part}" for part in parts[first:]} <= changed
             parts.append(next(names))
             deployment.switch_over_and_back(parts[-1])
             deployment.check(parts)
