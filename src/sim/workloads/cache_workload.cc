@@ -65,6 +65,12 @@ bool CacheWorkload::may_exceed_share(const std::vector<std::string>& command) {
     return false;
   }
   ShardInspector& shards = world_.shard_inspector();
+  // After a merge, the other shards need a moment to get their larger shares.
+  if (const std::size_t count = shards.shards_of(database_).size();
+      count >= recent_shards_ || world_.now() > recent_shards_at_ + base::Duration::seconds(2)) {
+    recent_shards_ = count;
+    recent_shards_at_ = world_.now();
+  }
   const bool has_slots = shards.partition_of(database_) == model::Partition::slots;
   const auto held = shards.watch().held().find(shards.shard_at(
       database_, has_slots ? std::to_string(codec::slot_of(command[1])) : command[1]));
@@ -76,7 +82,7 @@ bool CacheWorkload::may_exceed_share(const std::vector<std::string>& command) {
   return command[1].size() + command[2].size() + kEncodingBytes >
          (has_slots && !bounds.splits_tags
               ? codec::slots_between(bounds.lower, bounds.upper) * kLimit / codec::kSlots
-              : kLimit / shards.shards_of(database_).size());
+              : kLimit / recent_shards_);
 }
 
 void CacheWorkload::send(Client& client, const std::vector<std::string>& command,
@@ -90,7 +96,12 @@ void CacheWorkload::send(Client& client, const std::vector<std::string>& command
       then(reply);
     } else if (!is_volatile_ && reply.text.starts_with("OOM") && !was_too_large &&
                !may_exceed_share(command)) {
-      world_.fail("a cache with an allkeys-* policy refused a write: " + reply.text);
+      // The inspector may not know yet that a conversion has given the database more shards.
+      client.executor().run_at(world_.now() + base::Duration::seconds(1), [this, command] {
+        if (!may_exceed_share(command)) {
+          world_.fail("a cache with an allkeys-* policy refused a write with OOM");
+        }
+      });
     }
     next(client);
   });

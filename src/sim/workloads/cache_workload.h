@@ -40,7 +40,9 @@ class CacheWorkload final : public ClientWorkload {
   std::vector<std::unique_ptr<Client>> clients_;
   std::uint64_t written_ = 0;
   std::vector<std::string> kept_;  // acknowledged keys without a TTL
-  bool has_limit_ = false;         // a CONFIG SET has succeeded
+  std::size_t recent_shards_ = 0;  // the highest count lately
+  base::Instant recent_shards_at_;
+  bool has_limit_ = false;  // a CONFIG SET has succeeded
 };
 
 }  // namespace ostraka::sim::internal
