@@ -55,6 +55,27 @@ void spare_last_backup(port::FileSystem& files, const Folder& folder, model::Key
   }
 }
 
+// Reading a chain is expensive, so it is read only when a point is about to be deleted.
+base::Status verify_before_deletion(port::FileSystem& files, const Folder& folder,
+                                    std::uint32_t first_kept, std::int64_t now_ms) {
+  OSTRAKA_ASSIGN(const SparedPoints spared, spared_points(files, folder, now_ms));
+  if (std::ranges::none_of(folder.points, [&](const auto& each) {
+        return each.first < first_kept && !spared.contains(each.first);
+      })) {
+    return {};
+  }
+  OSTRAKA_ASSIGN(const std::vector<Manifest> latest, folder.chain(folder.latest()));
+  for (const Manifest& point : latest) {
+    const std::vector<base::Error> troubles = verify_files(files, point, [](std::uint64_t) {});
+    if (!troubles.empty()) {
+      const base::Error& first = troubles.front();
+      return base::fail(is_inaccessible(first) ? first.code : base::ErrorCode::corruption,
+                        first.context);
+    }
+  }
+  return {};
+}
+
 base::Status delete_point(port::FileSystem& files, std::uint32_t point) {
   const std::string folder = point_path(point);
   // Without this marker, row files without a manifest would look like a damaged restore point.
@@ -93,6 +114,7 @@ base::Result<std::uint32_t> first_kept_point(port::FileSystem& files, const Fold
       first = std::min(first, number - 1);  // its manifest may be repaired, and need that base
     }
   }
+  OSTRAKA_TRY(verify_before_deletion(files, folder, first, now_ms));
   return first;
 }
 

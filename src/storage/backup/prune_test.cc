@@ -59,6 +59,16 @@ TEST_F(Pruning, NothingExpiresWhileTheLatestPointLacksAFile) {
   EXPECT_EQ(first_kept({}).error().code, base::ErrorCode::corruption);
 }
 
+TEST_F(Pruning, NothingExpiresWhileAFileOfTheLatestChainIsDamaged) {
+  make_points("FFi");
+  ASSERT_TRUE(disk_.rot("point-000002/000001.rows", 20));
+  ASSERT_FALSE(first_kept({}).has_value());
+  EXPECT_EQ(first_kept({}).error().code, base::ErrorCode::corruption);
+  EXPECT_EQ(first_kept({.latest_points = 3}), 1U);  // nothing would be deleted, so nothing is read
+  make_points("F");
+  EXPECT_EQ(first_kept({}), 4U);
+}
+
 TEST_F(Pruning, AKeptPointWithADamagedManifestKeepsItsPossibleBases) {
   make_points("FFiiiF");
   ASSERT_TRUE(disk_.rot("point-000004/manifest", 20));
