@@ -91,6 +91,26 @@ def check_leaderless_keyspace(folder, cluster):
     abandon(node, "abandoned")
 
 
+def check_rejected_write(folder, node):
+    """The progress marker stays in database 1, and the restore goes on to database 2."""
+    ask(node, 1, ("RPUSH", "queue", "a"))
+    ask(node, 2, ("RPUSH", "list", "a"))
+    end(create(folder, node))
+    empty(node, 1, 2)
+
+    def fail():
+        with Relay(node, ["queue"], lambda _: b"-ERR rejected\r\n") as relay:
+            end(restore(folder, relay, "--db", "1,2"), FAILED, "rejected 1 writes")
+    fail()
+    abandon(node, "empty")
+    assert replies(node, 2, ("DBSIZE",)) == [0]
+    fail()
+    end(restore(folder, node, "--db", "1,2"), 0, "resuming")
+    assert replies(node, 1, ("LRANGE", "queue", 0, -1)) == [[b"a"]]
+    assert replies(node, 2, ("LRANGE", "list", 0, -1)) == [[b"a"]]
+    empty(node, 1, 2)
+
+
 def check_abandoned_restore_fails(folder, node):
     def abandon_first(send):
         abandon(node)
@@ -113,6 +133,7 @@ def main():
         check_other_databases_stay_in_service(folder, source)
         check_unfinished_copy_replaces_nothing(folder, source)
         check_leaderless_keyspace(folder.with_name("carts"), one)
+        check_rejected_write(folder.with_name("rejected"), source)
         check_abandoned_restore_fails(folder, source)
     print("ok")
 

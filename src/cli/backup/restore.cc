@@ -99,6 +99,7 @@ class Restore {
 
   // The target must be empty, unless this same restore was interrupted there.
   base::Status check_target() {
+    OSTRAKA_TRY(closure_.read());
     OSTRAKA_ASSIGN(const auto there, client_.keyspaces(0));
     if (options_.request.is_for_all()) {
       keyspaces_.find_chunk_stores(plan_);
@@ -126,7 +127,8 @@ class Restore {
       if (!is_used) {
         continue;
       }
-      if (!goes_on || database > done_.first) {  // a marker precedes a database's first key
+      // A marker precedes a database's first key, unless it has stopped at a rejected write.
+      if (!goes_on || (database > done_.first && !closure_.was_closed(database))) {
         return base::fail(
             base::ErrorCode::already_exists,
             fmt::format("the cluster is not empty: database {} has keys{}", database,
@@ -157,7 +159,6 @@ class Restore {
     std::vector<std::uint32_t> databases;
     // Nodes may reach their own chunk store through a load balancer, so they must stay ready.
     bool is_whole = options_.request.is_for_all() && keyspaces_.chunk_stores().empty();
-    OSTRAKA_TRY(closure_.read());
     for (const backup::RestoredDatabase& restored : plan_) {
       const std::uint32_t number = restored.database;
       const bool is_in_service =

@@ -87,7 +87,7 @@ base::Status discard_restore(BackupClient& client, bool keeps_keys) {
   }
   OSTRAKA_ASSIGN(const auto there, client.keyspaces(0));
   for (const model::KeyspaceRecord& keyspace : there) {
-    if (backup::is_leaderless(keyspace) && last.has_value() && keyspace.database <= *last &&
+    if (backup::is_leaderless(keyspace) && last.has_value() &&
         std::ranges::binary_search(closed, keyspace.database)) {
       return base::fail(base::ErrorCode::unsupported,
                         fmt::format("'{0}' is leaderless, and cannot be flushed: run 'ostraka "
@@ -102,7 +102,8 @@ base::Status discard_restore(BackupClient& client, bool keeps_keys) {
                             [database](const model::KeyspaceRecord& each) {
                               return each.database == database && !is_etcd(each);
                             });
-    if (!exists || !last.has_value() || database > *last) {
+    // Also beyond the marker, which stops at a rejected write.
+    if (!exists || !last.has_value()) {
       continue;
     }
     if (std::ranges::binary_search(closed, chunk_store::kServesStoreKeys + database)) {
@@ -128,7 +129,9 @@ base::Status discard_restore(BackupClient& client, bool keeps_keys) {
 }  // namespace
 
 base::Status RestoreClosure::read() {
-  OSTRAKA_ASSIGN(before_, closed_databases(client_));
+  if (closed_.empty()) {
+    OSTRAKA_ASSIGN(before_, closed_databases(client_));
+  }
   return {};
 }
 

@@ -23,7 +23,7 @@ class RestoreClosure {
  public:
   explicit RestoreClosure(BackupClient& client) : client_(client) {}
 
-  // Comes first.
+  // Comes first. Has no effect after close().
   [[nodiscard]] base::Status read();
   [[nodiscard]] bool was_closed(std::uint32_t database) const;
   // `databases` are sorted, and `note` is the cluster's progress marker. Fails with already_exists
