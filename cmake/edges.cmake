@@ -157,6 +157,6 @@ ostraka_edges(lab/web 5b base gateway/http lab/core)
 ostraka_edges(cli 5c base model port protocol/engines codec codec/rdb platform/tls platform/file
               platform/encryption storage/kv storage/backup gateway/resp node node/server cli/bench
               cli/terminal cli/client cli/migrate codec/etcd storage/etcd platform/object_store
-              cli/chunk_store storage/tables cluster)
+              cli/chunk_store storage/tables cluster routing/changes)
 ostraka_edges(cli/lab 5c base sim/check model cluster/placement cli gateway/http lab/core
               lab/protocols lab/web platform/net protocol/engines sim)

@@ -156,7 +156,7 @@ ostraka_module(
   DEPS storage/backup storage/tables base cli/bench cli/chunk_store cli/client codec cli/terminal
        platform/encryption codec/etcd storage/etcd platform/file gateway/resp storage/kv
        cli/migrate model platform/object_store port protocol/engines codec/rdb node/server
-       platform/tls cluster
+       platform/tls cluster routing/changes
   TESTS
     changes/change_lines_test.cc
     flags/aliases_test.cc

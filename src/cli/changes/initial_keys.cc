@@ -3,6 +3,7 @@
 #include "cli/terminal/progress.h"
 #include "codec/txn/mvcc.h"
 #include "codec/types/stream.h"
+#include "routing/changes/change_id.h"
 
 #include <fmt/format.h>
 #include <unistd.h>
@@ -20,16 +21,6 @@ namespace {
 
 // Frequent renewals leave most of the lease for an outage.
 constexpr std::int64_t kRenewalsPerLease = 10;
-
-// The ID of a timestamp's last change, as in docs/formats/changes.md.
-codec::StreamId id_at_end_of(codec::Timestamp timestamp, codec::StreamId issued) {
-  constexpr std::uint64_t kRanksPerTimestamp = 1'000'000'000;
-  constexpr std::uint64_t kSequencesPerTag = 1'000'000'000'000;
-  const std::uint64_t tag = issued.number / kSequencesPerTag;
-  const auto microseconds = static_cast<std::uint64_t>(timestamp % codec::kTimestampsPerMs);
-  return {.ms = static_cast<std::uint64_t>(timestamp / codec::kTimestampsPerMs),
-          .number = (tag * kSequencesPerTag) + ((microseconds + 1) * kRanksPerTimestamp) - 1};
-}
 
 // Renews a scan's lease while it exists, and then releases it. It has its own thread, because a
 // slow consumer blocks the thread that prints.
@@ -102,7 +93,8 @@ base::Result<std::string> print_initial_keys(
     return base::fail(base::ErrorCode::unsupported, "a leaderless keyspace has no change stream");
   }
   const ScanLeaseKeeper lease(request, plan.tokens.front());
-  const codec::StreamId end = id_at_end_of(*plan.timestamp, issued);
+  const codec::StreamId end = changes::to_stream_id(changes::ChangeId::end_of(*plan.timestamp),
+                                                    changes::tag_of(issued).value_or(0));
   std::string id = codec::text_of(end);
   OSTRAKA_TRY(check_cursor(id));
   const base::Status printed = print_scanned_keys(
