@@ -33,7 +33,7 @@ NAMES = {
     "client-list": "CLIENT LIST and INFO show this server's connections",
     "randomkey": "RANDOMKEY draws by another method",
     "time-of-expiry": "TTL and expiry follow log time",
-    "wait": "WAIT answers at once with the size of a majority less one",
+    "wait": "WAIT ends when all replicas have the writes, and after five seconds",
     "slow-commands": "SLOWLOG and LATENCY count the time to the finished reply",
     "memory": "MEMORY STATS has fewer fields; USAGE counts what is stored",
     "monitor": "MONITOR shows commands before they are carried out, and shortens long ones",

@@ -97,6 +97,7 @@ class ShardAgent {
 
   [[nodiscard]] router::ClusterRouter& router() { return router_; }
   [[nodiscard]] const router::ClusterRouter& router() const { return router_; }
+  [[nodiscard]] const router::Shard& shard(model::ShardId id) { return shards_.at(id); }
   [[nodiscard]] ShardReports& reports() { return reports_; }
   // Whether anti-entropy can restore this node's leaderless rows. False while that is unknown.
   [[nodiscard]] bool are_leaderless_keys_replicated() const {

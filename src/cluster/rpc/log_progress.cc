@@ -19,7 +19,7 @@ base::Result<std::string> log_progress_reply(store::Store& store, base::ByteView
   if (replica == nullptr || !replica->leads()) {
     return base::fail(base::ErrorCode::not_leader);
   }
-  const protocol::ProtocolStatus status = replica->protocol().status();
+  const protocol::ProtocolStatus status = replica->status().protocol;  // also valid when quiesced
   std::string reply;
   base::Writer writer(reply);
   writer.u64(status.term.value());

@@ -132,8 +132,8 @@ class WriteTracker {
   virtual void note(base::ByteView command) = 0;
   // How many replicas besides the leader are known to have every acknowledged write.
   [[nodiscard]] virtual std::uint32_t known_replicas() = 0;
-  // Whether await_replicas() may find more replicas.
-  [[nodiscard]] virtual bool has_to_ask() = 0;
+  // Whether a client that wants this many replicas needs await_replicas().
+  [[nodiscard]] virtual bool has_to_ask(std::int64_t wanted) = 0;
   // Calls `done` in a later turn, when `wanted` replicas (or all replicas) have every write, or at
   // the deadline. Requires that the writes have completed and that no other wait is in progress.
   virtual void await_replicas(std::int64_t wanted, base::Instant deadline,

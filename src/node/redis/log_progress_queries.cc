@@ -9,6 +9,15 @@ namespace {
 
 constexpr std::size_t kProgressRequestsMax = 64;
 
+// With consensus, the leader to which this node sends writes. An earlier one would lack them.
+model::NodeId leader_of(NodeContext& node, model::ShardId shard) {
+  const model::ShardRecord* const record = node.parts.router()->map().shard(shard);
+  if (record != nullptr && record->primary_config) {
+    return record->primary_config->primary;
+  }
+  return node.parts.agent->shard(shard).leader();
+}
+
 }  // namespace
 
 void LogProgressQueries::ask(model::ShardId shard, OnProgress done) {
@@ -24,7 +33,6 @@ void LogProgressQueries::ask(model::ShardId shard, OnProgress done) {
 }
 
 void LogProgressQueries::send(model::ShardId shard, std::vector<OnProgress> askers) {
-  const model::ShardRecord* const record = node_.parts.router()->map().shard(shard);
   next_.try_emplace(shard);
   auto on_reply = [this, shard,
                    all = std::move(askers)](const base::Result<std::string>& reply) mutable {
@@ -37,11 +45,11 @@ void LogProgressQueries::send(model::ShardId shard, std::vector<OnProgress> aske
       done(progress);
     }
   };
-  if (record == nullptr || !record->primary_config || !node_.serving) {
+  const model::NodeId leader = node_.serving ? leader_of(node_, shard) : model::NodeId();
+  if (leader.is_none()) {
     on_reply(base::fail(base::ErrorCode::no_leader));
   } else {
-    node_.parts.admin->request_log_progress(record->primary_config->primary, shard,
-                                            node_.tasks.guard(std::move(on_reply)));
+    node_.parts.admin->request_log_progress(leader, shard, node_.tasks.guard(std::move(on_reply)));
   }
 }
 

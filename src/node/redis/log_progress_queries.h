@@ -1,4 +1,4 @@
-// Asks shard primaries for the log progress of their replicas, for WAIT.
+// Asks shard leaders for the log progress of their replicas, for WAIT.
 //
 // Threads: one reactor.
 #pragma once

@@ -43,36 +43,18 @@ class WrittenShards final : public gateway::resp::WriteTracker {
     }
   }
 
-  std::uint32_t known_replicas() override {
-    std::uint32_t fewest = kNoShardCounted;
-    for (const auto& [shard, keyspace] : by_consensus_) {
-      fewest = std::min(fewest, majority_of(shard, keyspace));
-    }
-    for (const model::KeyspaceId keyspace : unsharded_keyspaces_) {
-      fewest = std::min(fewest, majority_of({}, keyspace));
-    }
-    for (const auto& [shard, written] : primary_backup_) {
-      if (const model::ShardRecord* const record = map().shard(shard)) {
-        fewest = std::min(fewest, std::max(written.replicas, guaranteed_by(*record, written)));
-      }
-    }
-    const replica::Replica* const meta_shard = node_.replica();
-    if (wrote_meta_shard_ || fewest == kNoShardCounted) {
-      const std::size_t voters =
-          meta_shard == nullptr ? 0 : meta_shard->protocol().configuration().voters.size();
-      fewest = std::min(fewest, static_cast<std::uint32_t>(voters / 2));
-    }
-    return fewest;
-  }
+  std::uint32_t known_replicas() override { return fewest_replicas(consensus_shards()); }
 
-  bool has_to_ask() override { return !primary_backup_.empty() && can_ask(); }
+  bool has_to_ask(std::int64_t wanted) override {
+    return can_ask() && (!primary_backup_.empty() || wanted > known_replicas());
+  }
 
   void await_replicas(std::int64_t wanted, base::Instant deadline,
                       std::move_only_function<void(std::uint32_t)> done) override {
     std::erase_if(primary_backup_,
                   [this](const auto& each) { return map().shard(each.first) == nullptr; });
     waiting_.cancel();
-    waiting_.spawn(poll_primaries(std::max<std::int64_t>(wanted, 0), deadline), std::move(done));
+    waiting_.spawn(poll_leaders(std::max<std::int64_t>(wanted, 0), deadline), std::move(done));
   }
 
   std::string_view quorum_of_last_chain_write() override {
@@ -92,7 +74,7 @@ class WrittenShards final : public gateway::resp::WriteTracker {
   }
 
  private:
-  // The writes to one shard with a primary or a chain.
+  // The writes to one shard. With consensus, they are tracked only during a wait.
   struct Written {
     // At most the epoch of the oldest write that no backup is known to have.
     model::Term epoch;
@@ -107,6 +89,8 @@ class WrittenShards final : public gateway::resp::WriteTracker {
     bool is_complete = false;    // the primary has no other replicas
     bool may_be_lost = false;    // by a failover in mode `performance`
   };
+
+  using Shards = std::map<model::ShardId, Written>;
 
   [[nodiscard]] const router::ShardMap& map() const { return node_.parts.router()->map(); }
 
@@ -203,23 +187,52 @@ class WrittenShards final : public gateway::resp::WriteTracker {
     });
   }
 
-  // A majority minus the leader. If the shard is none or gone: the minimum in its keyspace.
-  [[nodiscard]] std::uint32_t majority_of(model::ShardId id, model::KeyspaceId keyspace) const {
-    const model::ShardRecord* const known = map().shard(id);
-    const auto& heard = node_.parts.agent->reports().heard();
-    std::uint32_t fewest = kNoShardCounted;
-    for (const model::ShardRecord& shard :
-         known == nullptr ? map().shards(keyspace) : std::span(known, 1)) {
-      const auto report = heard.find(shard.id);
-      const std::ptrdiff_t voters =
-          report == heard.end()
-              ? std::ptrdiff_t(std::min(shard.replica_nodes.size(),
-                                        model::voter_count_of(*map().keyspace(keyspace))))
-              : std::ranges::count_if(report->second.report.replicas,
-                                      &cluster::ReportedReplica::votes);
-      fewest = std::min(fewest, static_cast<std::uint32_t>(voters / 2));
+  // The written consensus shards, each with its majority minus the leader. A shard that is gone
+  // stands for its whole keyspace, and a connection without writes for the meta shard.
+  [[nodiscard]] Shards consensus_shards() const {
+    Shards shards;
+    const auto add = [&](std::span<const model::ShardRecord> records) {
+      for (const model::ShardRecord& shard : records) {
+        shards[shard.id].replicas = static_cast<std::uint32_t>(voters_of(shard) / 2);
+      }
+    };
+    for (const auto& [shard, keyspace] : by_consensus_) {
+      const model::ShardRecord* const known = map().shard(shard);
+      add(known == nullptr ? map().shards(keyspace) : std::span(known, 1));
     }
-    return fewest;
+    for (const model::KeyspaceId keyspace : unsharded_keyspaces_) {
+      add(map().shards(keyspace));
+    }
+    const auto is_gone = [this](const auto& each) { return map().shard(each.first) == nullptr; };
+    if (wrote_meta_shard_ || (shards.empty() && std::ranges::all_of(primary_backup_, is_gone))) {
+      const replica::Replica* const meta_shard = node_.replica();
+      shards[model::kMetaShard].replicas = static_cast<std::uint32_t>(
+          meta_shard == nullptr ? 0 : meta_shard->protocol().configuration().voters.size() / 2);
+    }
+    return shards;
+  }
+
+  [[nodiscard]] std::size_t voters_of(const model::ShardRecord& shard) const {
+    const auto& heard = node_.parts.agent->reports().heard();
+    const auto report = heard.find(shard.id);
+    return report == heard.end()
+               ? std::min(shard.replica_nodes.size(),
+                          model::voter_count_of(*map().keyspace(shard.bounds.keyspace)))
+               : static_cast<std::size_t>(std::ranges::count_if(report->second.report.replicas,
+                                                                &cluster::ReportedReplica::votes));
+  }
+
+  [[nodiscard]] std::uint32_t fewest_replicas(const Shards& consensus) const {
+    std::uint32_t fewest = kNoShardCounted;
+    for (const auto& [shard, written] : consensus) {
+      fewest = std::min(fewest, written.replicas);
+    }
+    for (const auto& [shard, written] : primary_backup_) {
+      if (const model::ShardRecord* const record = map().shard(shard)) {
+        fewest = std::min(fewest, std::max(written.replicas, guaranteed_by(*record, written)));
+      }
+    }
+    return fewest == kNoShardCounted ? 0 : fewest;
   }
 
   // The count that holds without asking the primary. If the primary can be asked, the local
@@ -243,49 +256,58 @@ class WrittenShards final : public gateway::resp::WriteTracker {
            (written.end.has_value() && written.replicas >= wanted);
   }
 
-  [[nodiscard]] bool is_all_settled(std::int64_t wanted) const {
-    return std::ranges::all_of(
-        primary_backup_, [wanted](const auto& each) { return is_settled(each.second, wanted); });
-  }
-
-  port::Task<std::uint32_t> poll_primaries(std::int64_t wanted, base::Instant deadline) {
-    co_await port::delay(base::Duration());  // the client's command is on the stack
-    while (node_.now() < deadline && !is_all_settled(wanted)) {
-      std::vector<port::Task<bool>> polls;
-      for (const auto& [shard, written] : primary_backup_) {
+  // A request for each shard that may yet reach `wanted`. None of them has started.
+  [[nodiscard]] std::vector<port::Task<bool>> next_polls(Shards& consensus, std::int64_t wanted) {
+    std::vector<port::Task<bool>> polls;
+    for (Shards* const shards : {&primary_backup_, &consensus}) {
+      for (auto& [shard, written] : *shards) {
         if (!is_settled(written, wanted)) {
-          polls.push_back(poll_primary(shard));
+          polls.push_back(poll_leader(shard, &written, /*has_primary=*/shards != &consensus));
         }
       }
+    }
+    return polls;
+  }
+
+  port::Task<std::uint32_t> poll_leaders(std::int64_t wanted, base::Instant deadline) {
+    co_await port::delay(base::Duration());  // the client's command is on the stack
+    Shards consensus = consensus_shards();
+    for (auto& [shard, written] : consensus) {
+      written.is_complete = written.replicas >= wanted;
+    }
+    for (auto polls = next_polls(consensus, wanted); node_.now() < deadline && !polls.empty();) {
       co_await port::until(deadline, port::all(std::move(polls)));
-      const base::Duration pause = is_all_settled(wanted) ? base::Duration() : kProgressPoll;
+      polls = next_polls(consensus, wanted);
+      const base::Duration pause = polls.empty() ? base::Duration() : kProgressPoll;
       co_await port::delay_until(std::min(node_.now() + pause, deadline));
     }
     has_reported_loss_ = std::ranges::any_of(
         primary_backup_, [](const auto& each) { return each.second.may_be_lost; });
-    co_return known_replicas();
+    co_return fewest_replicas(consensus);
   }
 
-  // Returns whether the primary answered. The answer counts even if another primary stays silent.
-  port::Task<bool> poll_primary(model::ShardId shard) {
+  // Returns whether the leader answered. The answer counts even if another leader stays silent.
+  port::Task<bool> poll_leader(model::ShardId shard, Written* written, bool has_primary) {
     const auto progress = co_await port::completion<std::optional<cluster::LogProgress>>(
         [&](const auto& done) { queries_.ask(shard, done); });
-    if (progress.has_value()) {
-      take(shard, *progress);
+    if (progress.has_value() && has_primary && !continues_writes(shard, *written, *progress)) {
+      written->may_be_lost = written->replicas == 0;
+      written->is_complete = true;
+    } else if (progress.has_value()) {
+      take(*progress, *written);
     }
     co_return progress.has_value();
   }
 
-  void take(model::ShardId shard, const cluster::LogProgress& progress) {
+  // The log of a later primary says nothing about writes that only its predecessor had.
+  [[nodiscard]] bool continues_writes(model::ShardId shard, const Written& written,
+                                      const cluster::LogProgress& progress) const {
     const model::ShardRecord* const record = map().shard(shard);
-    Written& written = primary_backup_.at(shard);
-    // The log of a later primary says nothing about writes that only its predecessor had.
-    if (record == nullptr || (weakest_mode(*record, written) == model::BackupMode::performance &&
-                              progress.term != written.epoch)) {
-      written.may_be_lost = written.replicas == 0;
-      written.is_complete = true;
-      return;
-    }
+    return record != nullptr && (weakest_mode(*record, written) != model::BackupMode::performance ||
+                                 progress.term == written.epoch);
+  }
+
+  static void take(const cluster::LogProgress& progress, Written& written) {
     if (!written.end.has_value() || written.end_term != progress.term) {
       written.end = progress.last;
       written.end_term = progress.term;
@@ -305,7 +327,7 @@ class WrittenShards final : public gateway::resp::WriteTracker {
   std::uint64_t writes_ = 0;
   std::map<model::ShardId, model::KeyspaceId> by_consensus_;
   std::set<model::KeyspaceId> unsharded_keyspaces_;  // with consensus
-  std::map<model::ShardId, Written> primary_backup_;
+  Shards primary_backup_;
   std::string position_;
   port::TaskGroup waiting_{node_.environment.executor};
 };

@@ -1,9 +1,9 @@
 // Tracks the shards that one client connection has written, and how many replicas have those
 // writes, for WAIT.
 //
-// With consensus an acknowledged write is on a majority, so no query is needed. A primary, or the
-// head of a chain, may acknowledge before all its replicas have the write, so it is asked for their
-// progress. Counts are lower bounds.
+// With consensus an acknowledged write is on a majority, so the leader is asked only if the client
+// wants more. A primary, or the head of a chain, may acknowledge before all its replicas have the
+// write, so it is always asked for their progress. Counts are lower bounds.
 // Threads: one reactor.
 #pragma once
 

@@ -393,7 +393,7 @@ void Dispatcher::execute(const CommandSpec& spec, Arguments args) {
   } else if (spec.id == CommandId::discard) {
     multi_.discard(spec);
   } else if (spec.id == CommandId::wait && client_.writes != nullptr &&
-             client_.writes->has_to_ask()) {
+             client_.writes->has_to_ask(codec::parse_resp_integer(args[1]).value_or(0))) {
     pipeline_.postpone(spec, args);
     pipeline_.take_finished();
   } else if (handler.in_turn && !pipeline_.slots().empty()) {

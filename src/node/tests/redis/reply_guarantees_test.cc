@@ -48,6 +48,28 @@ TEST_F(ReplyGuarantees, WaitCountsTheShardsThatTheConnectionWrote) {
   EXPECT_THAT(pipeline(2, {"SELECT 0", "SET a 1", "WAIT 1 0"}), ElementsAre("OK", "OK", "1"));
 }
 
+TEST_F(ReplyGuarantees, WaitWaitsForMoreThanAMajority) {
+  create_and_select(R"("replicas":3,"shards":2)");
+  for (std::size_t client = 0; client < 3; ++client) {
+    EXPECT_THAT(pipeline(client, {"WAIT 2 0", "MSET a 1 b 1", "WAIT 2 1000", "SELECT 0", "SET a 1",
+                                  "WAIT 9 0"}),
+                ElementsAre("2", "OK", "2", "OK", "OK", "2"));
+  }
+  wait(Duration::seconds(30));  // the shards are quiesced
+  EXPECT_EQ(say(0, "WAIT 2 1000"), "2");
+}
+
+TEST_F(ReplyGuarantees, WaitDoesNotCountAFollowerThatLacksTheWrite) {
+  const std::size_t client = (*leader() + 1) % 3;
+  isolate((*leader() + 2) % 3);
+  ASSERT_EQ(say(client, "SET a 1"), "OK");
+  const base::Instant began = scheduler_.now();
+  EXPECT_EQ(say(client, "WAIT 1 300"), "1");
+  EXPECT_LT(scheduler_.now() - began, Duration::milliseconds(300));
+  EXPECT_EQ(say(client, "WAIT 2 300"), "1");
+  EXPECT_GE(scheduler_.now() - began, Duration::milliseconds(300));
+}
+
 TEST_F(ReplyGuarantees, WaitWaitsForAsynchronousBackups) {
   create_and_select(
       R"("replication":"primary-backup","mode":"performance","replicas":3,"shards":1)");
