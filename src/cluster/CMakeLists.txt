@@ -241,6 +241,7 @@ ostraka_module(
     membership/version_upgrade_test.cc
     membership/voter_check_test.cc
     membership/voter_plan_test.cc
+    migration/migration_obstacles_test.cc
     rate_limited_log_test.cc
     reports/load_samples_test.cc
     reports/shard_report_test.cc

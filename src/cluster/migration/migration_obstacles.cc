@@ -2,11 +2,13 @@
 
 #include "cluster/migration/migration_records.h"
 #include "codec/cluster/migration_fence.h"
+#include "model/labels.h"
 
 #include <fmt/format.h>
 
 #include <algorithm>
 #include <optional>
+#include <vector>
 
 namespace ostraka::cluster {
 namespace {
@@ -19,6 +21,22 @@ const placement::NodeInfo* member_with_id(const placement::ClusterInfo& cluster_
                                           model::NodeId node) {
   const auto found = std::ranges::find(cluster_info.nodes, node, &placement::NodeInfo::id);
   return found == cluster_info.nodes.end() ? nullptr : &*found;
+}
+
+// The directory also lists read replicas, which are no part of a quorum.
+std::vector<model::NodeId> possible_voters(const model::ShardRecord& shard,
+                                           const placement::ClusterInfo& cluster_info) {
+  const auto keyspace =
+      std::ranges::find(cluster_info.keyspaces, shard.bounds.keyspace, &model::KeyspaceRecord::id);
+  std::vector<model::NodeId> voters;
+  for (const model::ReplicaNode& each : shard.replica_nodes) {
+    const placement::NodeInfo* const member = member_with_id(cluster_info, each.node);
+    if (member == nullptr || keyspace == cluster_info.keyspaces.end() ||
+        !keyspace->read_replicas.contains(model::zone_in(member->labels))) {
+      voters.push_back(each.node);
+    }
+  }
+  return voters;
 }
 
 std::string wait_text(codec::MigrationWait wait) {
@@ -89,11 +107,11 @@ ShardOutage outage_of(const model::Directory& directory, const placement::Cluste
     if (!outage.unavailable.contains(shard.id)) {
       continue;
     }
-    const auto gone =
-        std::ranges::count_if(shard.replica_nodes, is_gone, &model::ReplicaNode::node);
+    const std::vector<model::NodeId> voters = possible_voters(shard, cluster_info);
+    const auto gone = std::ranges::count_if(voters, is_gone);
     if (shard.primary_config ? is_gone(shard.primary_config->primary) &&
                                    std::ranges::all_of(shard.primary_config->backups, is_gone)
-                             : 2 * gone >= std::ssize(shard.replica_nodes)) {
+                             : 2 * gone >= std::ssize(voters)) {
       outage.lost.insert(shard.id);
       if (std::ranges::none_of(shard.replica_nodes, is_silent_member, &model::ReplicaNode::node)) {
         outage.removed.insert(shard.id);

@@ -234,11 +234,13 @@ base::Result<KeyspacePlan> plan_cancellation(const RequestContext& context,
     return plan_of_source(keyspace, keyspace);
   }
   KeyspaceRecord record = cluster::as_cancelled(keyspace);
+  // A new controller counts every node as alive at first, so only a known leader proves anything.
   const bool may_be_only_copy =
       cluster::is_source(keyspace.phase) && !progress->is_replacement &&
-      !cluster::unavailable_shards(context.parts().controller.cluster_info_of(directory),
-                                   keyspace.id)
-           .empty();
+      std::ranges::any_of(context.parts().controller.cluster_info_of(directory).shards,
+                          [&keyspace](const placement::ShardInfo& shard) {
+                            return shard.keyspace == keyspace.id && shard.leader.is_none();
+                          });
   if (keyspace.phase == MigrationPhase::handing_back &&
       (!cluster::is_converting(keyspace) || may_be_only_copy)) {
     // The meta shard may serve already, or the copy may be complete. Only the next run can tell.
@@ -287,6 +289,12 @@ base::Result<KeyspacePlan> plan_replacement(const RequestContext& context,
   KeyspacePlan plan = plan_of_source(source, target);
   plan.after->name = source.name;
   plan.after->database = source.database;
+  if (cluster::is_abandoned_target(directory, *found)) {
+    plan.loss = fmt::format(
+        "'{}' is an unfinished copy: it lacks keys and later writes, and a large value may be "
+        "incomplete",
+        found->name);
+  }
   plan.view["replaced_as"] = cluster::hidden_for(source, source, MigrationPhase::replaced).name;
   plan.change.put(source);
   KeyspaceRecord hidden = cluster::hidden_for(source, target, MigrationPhase::taking_over);

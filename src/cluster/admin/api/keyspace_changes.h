@@ -44,6 +44,8 @@ struct KeyspacePlan {
   // not describe the keyspace at the end of the change.
   std::optional<model::KeyspaceRecord> before = {};
   std::optional<model::KeyspaceRecord> after = {};
+  // Data that the change loses. It needs a confirmation, as a weaker guarantee does.
+  std::string loss = {};
   // In a dry run: the voters that a shard has, and will have with the current members.
   std::size_t voters_before = 0;
   std::size_t voters_after = 0;

@@ -12,6 +12,7 @@
 #include "cluster/migration/migration_records.h"
 #include "cluster/shared_storage/store_definition.h"
 #include "cluster/standby/service.h"
+#include "cluster/version_check.h"
 #include "codec/command/cache_text.h"
 #include "gateway/resp/changes/group_state.h"
 #include "model/cache_lookup.h"
@@ -180,8 +181,12 @@ port::Task<Reply> drop_keyspace(RequestContext* context, std::string body,
     co_return not_found_error("keyspace", name);
   }
   OSTRAKA_CO_TRY(check_may_drop(now.directory, *keyspace));
-  if (const model::KeyspaceRecord* const owner = cluster::migration_of(now.directory, *keyspace);
-      owner != nullptr && owner != keyspace && !cluster::is_cancelled(*owner)) {
+  const model::KeyspaceRecord* const owner = cluster::migration_of(now.directory, *keyspace);
+  if (owner != nullptr && owner != keyspace && cluster::is_cancelled(*owner)) {
+    // A controller of the last release expects the target until the cancellation has ended.
+    OSTRAKA_CO_TRY(cluster::require_version(context->version(), model::kClusterVersionReopening,
+                                            "dropping the copy of a cancelled change needs"));
+  } else if (owner != nullptr && owner != keyspace) {
     co_return base::fail(base::ErrorCode::invalid_argument,
                          fmt::format("'{}' is the target of a running change: cancel that with "
                                      "'ostraka keyspace alter {} --cancel'",

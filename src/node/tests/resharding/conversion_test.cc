@@ -234,8 +234,40 @@ TEST_F(ConversionOfALostShard, ACancelledCopyIsKeptAndCanReplaceIt) {
   wait(Duration::seconds(31));  // the node may be removed only after this silence
   ASSERT_THAT(post(*leader(), "member/remove", R"({"name":")" + machines_[lost_]->name + R"("})"),
               HasSubstr(" 200 "));
+  ASSERT_THAT(post(*leader(), "keyspace/replace", R"({"name":"lone","with":")" + copy + R"("})"),
+              AllOf(HasSubstr("is an unfinished copy"), HasSubstr("'confirm'")));
   ASSERT_THAT(change("replace", R"("with":")" + copy + '"'), HasSubstr(" 200 "));
   EXPECT_TRUE(serves_key());
+}
+
+TEST_F(ConversionOfALostShard, ANewControllerKeepsACancelledCopy) {
+  for (int i = 0; i < 3; ++i) {
+    ASSERT_EQ(say(survivor_, set_long_string(fmt::format("b{}", i), 300'001)), "OK");
+  }
+  ASSERT_THAT(change("alter", kSlowCopy + std::string(R"(,"replicas":3)")), HasSubstr(" 200 "));
+  const model::KeyspaceId copy = map().database(18)->succession.target;
+  machines_[lost_]->crash();
+  ASSERT_TRUE(run_until([this] {
+    return leader().has_value() && change("alter", R"("cancel":true)").contains(" 200 ");
+  }));
+  wait(Duration::seconds(5));
+  EXPECT_NE(map().keyspace(copy), nullptr);
+}
+
+class ConversionInTheLastRelease : public ConversionOfALostShard {
+ protected:
+  ConversionInTheLastRelease() { cluster_version_ = model::ClusterVersion(6); }
+};
+
+TEST_F(ConversionInTheLastRelease, TheCancelledCopyCannotBeDropped) {
+  for (int i = 0; i < 3; ++i) {
+    ASSERT_EQ(say(survivor_, set_long_string(fmt::format("b{}", i), 300'001)), "OK");
+  }
+  ASSERT_THAT(change("alter", kSlowCopy + std::string(R"(,"replicas":3)")), HasSubstr(" 200 "));
+  const std::string copy = map().keyspace(map().database(18)->succession.target)->name;
+  lose_and_cancel();
+  EXPECT_THAT(post(*leader(), "keyspace/drop", R"({"name":")" + copy + R"("})"),
+              HasSubstr("needs cluster version 7"));
 }
 
 TEST_F(ConversionOfALostShard, ACompleteCopyServesDespiteACancellation) {
