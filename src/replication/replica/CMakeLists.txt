@@ -24,7 +24,7 @@ ostraka_module(
   DEPS base model port codec protocol/core protocol/clock storage/kv
   TESTS allocation_test.cc clock/clock_fence_test.cc clock/clock_test.cc reads/driver_reads_test.cc driver/driver_test.cc proposals/expected_command_test.cc reads/expiry_test.cc health/health_test.cc health/mvcc_flush_test.cc clock/node_clocks_test.cc quiescence/node_promises_test.cc driver/outbox_test.cc parts_test.cc scripts/script_test.cc
         proposals/group_commit_test.cc shared_bounds_test.cc testing/driver_world_test.h testing/memory_log_test.h
-        reads/cold_reads_test.cc reads/outage_reads_test.cc
+        reads/cold_reads_test.cc reads/outage_reads_test.cc scripts/long_command_test.cc
         scripts/script_runner_test.h testing/scripted_protocol_test.h
   TEST_DEPS platform/engine_memory platform/sim_ports
   FUZZ read_index_frame_fuzz.cc)

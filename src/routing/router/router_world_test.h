@@ -63,12 +63,14 @@ class ScriptedShard final : public Shard {
   void cancel_read(replica::Read& read) override { std::erase(reads, &read); }
   [[nodiscard]] base::WallTime log_time_now() const override { return {}; }
   [[nodiscard]] kv::StateMachine* state() override { return waited; }
+  [[nodiscard]] bool is_executing_long_command() const override { return has_long_command; }
 
   model::NodeId self = kSelf;
   model::NodeId leader_id = kSelf;
   kv::StateMachine* waited = nullptr;
   std::optional<ErrorCode> refuse;
   bool answer_reads = true;
+  bool has_long_command = false;
   std::vector<Batch> batches;
   std::vector<model::SessionId> registered;
   std::vector<replica::Read*> reads;

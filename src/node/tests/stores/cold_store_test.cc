@@ -42,6 +42,7 @@ class ColdStoreTest : public RedisWorldTest {
       options.cluster.resize(nodes_);
       options.tables = tables_;
       options.state.cache_bytes = 0;
+      options.state.write_behind_bytes = write_behind_bytes_;
       options.store.checkpoint_age = checkpoint_age_;
       machines_[i]->open_store = [store = store_](const std::string&) { return store; };
       machines_[i]->job_latency = [this](unsigned lane) {
@@ -131,6 +132,7 @@ class ColdStoreTest : public RedisWorldTest {
                           .flush_after = Duration::milliseconds(500),
                           .disk_cache_bytes = 4 << 20};
   Duration checkpoint_age_ = Duration::milliseconds(500);
+  std::size_t write_behind_bytes_ = Options().state.write_behind_bytes;
   Duration read_latency_ = Duration::milliseconds(1);
   Duration upload_latency_ = Duration::milliseconds(1);
   std::size_t nodes_ = 0;
@@ -357,6 +359,17 @@ TEST_F(ColdStoreTest, WhatSharedStorageCannotDoIsRefused) {
   EXPECT_THAT(post(0, "store/remove", R"({"name":"cold","force":true})"), HasSubstr(" 200 "));
   wait_for_tables();
   EXPECT_THAT(store_->objects(), ::testing::Contains(::testing::Key(HasSubstr(".table"))));
+}
+
+TEST_F(ColdStoreTest, LongCommandsSucceedBesideOthersInOneBatch) {
+  write_behind_bytes_ = 1024;  // a few hundred rows make a command long
+  start_archive(1);
+  std::string add = "SADD set";
+  for (int i = 0; i < 1500; ++i) {
+    add += fmt::format(" the-member-of-a-set-{}", i);
+  }
+  ASSERT_EQ(say(0, add), "1500");
+  EXPECT_THAT(pipeline(0, {"INCR a", "COPY set one", "COPY set two", "INCR b"}), Each("1"));
 }
 
 }  // namespace

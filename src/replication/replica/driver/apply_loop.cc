@@ -199,6 +199,9 @@ void ApplyLoop::cancel_batch() {
 }
 
 void ApplyLoop::apply_batch() {
+  if (is_inside_entry_) {
+    batch_.resize(1);  // or the next long entry would begin before the waiting reads have run
+  }
   if (env_.main_reactor != nullptr) {
     // Commands stay on this reactor, because a long entry must continue on the thread that began
     // it.

@@ -131,6 +131,25 @@ TEST(LeaderHealth, ALeaderWithDamagedDataTriesEachUnfitVoterOnce) {
   EXPECT_TRUE(world.protocol->seen<protocol::StepDown>().empty());
 }
 
+TEST(LeaderHealth, ALogOnlyLeaderTriesAnUnfitVoterThatHasTheData) {
+  DriverWorld world;
+  ASSERT_TRUE(world.replica->state_machine().become_log_only().has_value());
+  world.lead();
+  for (const model::NodeId id : {kPeer, kThird}) {
+    world.protocol->configuration_now.voters.push_back({id, {}, "n", "n:1"});
+  }
+  world.protocol->configuration_now.voters[1].is_log_only = true;
+  world.protocol->status_now.peers = {voter(kSelf, 1), voter(kPeer, 1), voter(kThird, 1)};
+  world.protocol->status_now.peers[1].unfit = true;
+  world.protocol->status_now.peers[2].unfit = true;
+  world.run(Duration::seconds(15));
+  const auto transfers = world.protocol->seen<TransferLeadership>();
+  ASSERT_FALSE(transfers.empty());
+  for (const TransferLeadership& transfer : transfers) {
+    EXPECT_EQ(transfer.to, kThird);
+  }
+}
+
 // The transfer would wait forever for a snapshot of the damaged data.
 TEST(LeaderHealth, ALeaderWithDamagedDataStepsDownWhenItsTransfereeNeedsASnapshot) {
   DriverWorld world;

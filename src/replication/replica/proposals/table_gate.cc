@@ -68,9 +68,16 @@ base::Status TableGate::add_commands(model::SessionId session, model::Serial fir
 
 bool TableGate::fetch(Batch& batch) {
   std::vector<std::optional<base::Error>> errors(batch.commands.size());
+  // A long command takes many attempts, during which the shard serves no other. So the commands
+  // before it must not be tried again.
   const auto read = [&] {
-    std::ranges::transform(batch.commands, errors.begin(),
-                           [this](const std::string& command) { return error_for(command); });
+    const port::EngineMisses* const misses = port::EngineCache::table_misses();
+    for (std::size_t i = batch.fetched; i < errors.size(); ++i) {
+      errors[i] = error_for(batch.commands[i]);
+      if (i == batch.fetched && !errors[i].has_value() && (misses == nullptr || misses->empty())) {
+        ++batch.fetched;
+      }
+    }
   };
   const auto retry = [this, &batch] {
     if (fetch(batch)) {

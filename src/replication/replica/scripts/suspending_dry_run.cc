@@ -2,6 +2,7 @@
 
 #include "base/assert.h"
 
+#include <algorithm>
 #include <utility>
 
 namespace ostraka::replica {
@@ -79,6 +80,10 @@ base::Status SuspendingDryRun::execute_blocking(base::ByteView command, std::str
   const port::EngineCache::TableMissScope scope(&pauses);
   base::Status status = dry_run_->execute(command, results);
   is_suspended_ = dry_run_->is_paused();
+  // The block was not fetched before, and the reactor does not wait for an object store.
+  if (!is_suspended_ && !std::ranges::all_of(pauses, &port::EngineMiss::is_pause)) {
+    return base::fail(base::ErrorCode::store_unavailable, "a table could not be read");
+  }
   return is_suspended_ ? base::Status() : status;
 }
 

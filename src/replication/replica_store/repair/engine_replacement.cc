@@ -250,10 +250,15 @@ base::Result<std::shared_ptr<EngineReplacement::Export>> EngineReplacement::plan
     if (!snapshots_.contains(shard)) {
       replica::Replica& replica = *context_.find(shard);
       const model::LogIndex index = replica.write_out();
-      if (differs_from_engine(context_, shard)) {
-        return base::fail(base::ErrorCode::busy, "a replica differs from its state in the engine");
-      }
       work->shards.emplace(shard, Export::Shard{index, replica.state_machine().ranges()});
+    }
+  }
+  // A long entry reaches the engine before it counts as applied, so the snapshot precedes the
+  // check.
+  work->snapshot = environment.engine.snapshot();
+  for (const auto& [shard, exported] : work->shards) {
+    if (differs_from_engine(context_, shard)) {
+      return base::fail(base::ErrorCode::busy, "a replica differs from its state in the engine");
     }
   }
   // Without these tombstones the node would vote as if it had never had a replica of those shards.
@@ -267,7 +272,6 @@ base::Result<std::shared_ptr<EngineReplacement::Export>> EngineReplacement::plan
   if (std::ranges::find(logged, context_.options().external_log) != logged.end()) {
     work->external_rows = context_.options().external_rows;
   }
-  work->snapshot = environment.engine.snapshot();
   return work;
 }
 

@@ -253,7 +253,8 @@ void SnapshotSender::start_next() {
   }
 }
 
-base::Status SnapshotSender::check_export(const Wanted& wanted, replica::Replica& replica) const {
+base::Result<std::unique_ptr<port::EngineSnapshot>> SnapshotSender::capture(
+    const Wanted& wanted, replica::Replica& replica) const {
   const kv::StateMachine& state = replica.state_machine();
   const model::NodeId to = wanted.request.to;
   // The requester may not lead yet, because a replication engine can catch up its followers before
@@ -272,13 +273,15 @@ base::Status SnapshotSender::check_export(const Wanted& wanted, replica::Replica
       (state.bounds().has_value() && !has_member(*members_of(wanted.shard, replica), to))) {
     return base::fail(base::ErrorCode::busy, "this replica has not applied its log");
   }
-  // After a reopening, the storage engine may lack the state that the replica remembers.
+  // After a reopening, the storage engine may lack the state that the replica remembers. A long
+  // entry reaches the engine before it counts as applied, so the snapshot precedes the check.
   const bool is_written = replica.write_out() == state.applied();
+  std::unique_ptr<port::EngineSnapshot> snapshot = context_.environment().engine.snapshot();
   OSTRAKA_ASSIGN(const bool is_stored, engine_holds(context_, wanted.shard, state));
   if (!is_written || !is_stored) {
     return base::fail(base::ErrorCode::busy, "the storage engine lacks this replica's state");
   }
-  return {};
+  return snapshot;
 }
 
 void SnapshotSender::start(const Wanted& wanted) {
@@ -288,8 +291,9 @@ void SnapshotSender::start(const Wanted& wanted) {
   }
   kv::StateMachine& state = replica->state_machine();
   const model::Term term = replica->protocol().status().term;
-  if (const base::Status possible = check_export(wanted, *replica); !possible.has_value()) {
-    note_result(wanted.shard, wanted.request.to, possible);
+  auto snapshot = capture(wanted, *replica);
+  if (!snapshot.has_value()) {
+    note_result(wanted.shard, wanted.request.to, std::unexpected(snapshot.error()));
     if (!wanted.repairs) {
       replica->snapshot_sent(wanted.request.to, wanted.request.at_least, false);
     }
@@ -314,7 +318,7 @@ void SnapshotSender::start(const Wanted& wanted) {
   transfer->work = std::make_shared<Work>(
       Work{environment.engine,
            environment.files,
-           environment.engine.snapshot(),
+           *std::move(snapshot),
            has_keys ? state.ranges() : kv::log_only_ranges(wanted.shard),
            context_.options().snapshot_folder + "/out-" + std::to_string(transfer->id),
            {},

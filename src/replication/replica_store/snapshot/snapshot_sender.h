@@ -67,7 +67,9 @@ class SnapshotSender {
 
   void want(const Wanted& wanted);
   void start_next();
-  [[nodiscard]] base::Status check_export(const Wanted& wanted, replica::Replica& replica) const;
+  // The engine's snapshot at the replica's applied index, if the replica can be exported now.
+  [[nodiscard]] base::Result<std::unique_ptr<port::EngineSnapshot>> capture(
+      const Wanted& wanted, replica::Replica& replica) const;
   void start(const Wanted& wanted);
   void begin_export(Transfer& transfer);
   void on_exported(std::uint64_t id);

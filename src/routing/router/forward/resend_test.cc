@@ -46,6 +46,22 @@ TEST_F(ResendTest, AnUnansweredRegistrationIsReplacedByAnother) {
   EXPECT_NE(shard_.registered[0], shard_.registered[1]);
 }
 
+TEST_F(ResendTest, CallsOutlastTheirDeadlineOnlyWhileALongCommandRuns) {
+  register_node();
+  shard_.answer_reads = false;
+  for (const bool ends_in_time : {true, false}) {
+    shard_.has_long_command = true;
+    const TestCall& write = submit(open(), touch());
+    const TestCall& read = submit(open(), "read", /*read_only=*/true);
+    run(Duration::seconds(ends_in_time ? 10 : 29));
+    EXPECT_EQ(write.completions + read.completions, 0);
+    shard_.has_long_command = !ends_in_time;
+    run(Duration::seconds(2));
+    EXPECT_TRUE(write.completions == 1 && !write.ok) << write.text;
+    EXPECT_TRUE(read.completions == 1 && !read.ok) << read.text;
+  }
+}
+
 TEST_F(ResendTest, ASecondOfSilenceSendsTheWindowAgain) {
   register_node();
   Session& session = open();

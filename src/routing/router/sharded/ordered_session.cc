@@ -160,7 +160,8 @@ QueuedCall OrderedSession::dequeue() {
 }
 
 void OrderedSession::advance_soon() {
-  if (std::exchange(is_advance_due_, true)) {
+  // A read that the destructor cancels calls this too.
+  if (*alive_ == nullptr || std::exchange(is_advance_due_, true)) {
     return;
   }
   port::Closure closure = [alive = alive_] {

@@ -196,6 +196,24 @@ TEST_F(LongWorkTest, AnAbandonedReadDoesNotHoldTheShard) {
   EXPECT_TRUE(apply_turn());
 }
 
+TEST_F(LongWorkTest, AReadThatStopsAnAbandonedDryRunKeepsItsClock) {
+  struct LateClock final : ReadClock {
+    base::WallTime log_time() override { return base::WallTime::from_milliseconds(9'000'000); }
+  } clock;
+  Operation expiring = op(OpCode::set, "brief", "1");
+  expiring.expiry_ms = 2'000'000;
+  leader_.run(expiring);
+  catch_up();
+  const std::unique_ptr<DryRun> dry_run = machine_.begin_dry_run(machine_.log_time()).value();
+  const std::string copy = command({kCopy});
+  std::string results;
+  ASSERT_FALSE(attempt([&] { return dry_run->execute(copy, results); }));
+  now_ = now_ + base::Duration::seconds(1);
+  const base::Status read = machine_.read(command({op(OpCode::get, "brief")}), results, &clock);
+  ASSERT_FALSE(read.has_value());
+  EXPECT_EQ(read.error().code, base::ErrorCode::too_stale);
+}
+
 TEST_F(LongWorkTest, ADryRunContinuesAndShowsNobodyItsWrites) {
   const std::unique_ptr<DryRun> dry_run = machine_.begin_dry_run(machine_.log_time()).value();
   const std::string writes = command({set_directory("tentative"), kCopy});

@@ -44,8 +44,10 @@ ShardState::Observers ShardState::enter_dry_run() {
 
 void ShardState::leave_dry_run(const Observers& observers) {
   is_dry_run_ = false;
-  read_clock_ = observers.clock;
-  reading_ = observers.is_reading;
+  if (!reading_) {  // otherwise a later read has stopped this dry run, and keeps its own clock
+    read_clock_ = observers.clock;
+    reading_ = observers.is_reading;
+  }
   changes.exchange_on(observers.notes_changes);
   buffer.old_versions.exchange_on(observers.saves_old_versions);
 }
