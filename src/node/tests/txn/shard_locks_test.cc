@@ -5,6 +5,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <array>
 #include <cstddef>
 #include <string>
 
@@ -41,6 +42,28 @@ TEST_F(ShardLockTransactions, PlainScansLockNoShard) {
   EXPECT_THAT(pipeline(0, {"SCAN 0 COUNT 1000000", "KEYS *", "DBSIZE", "RANDOMKEY"}),
               ElementsAre(HasSubstr(" a"), "a", "1", "a"));
   EXPECT_EQ(router_status().counters.transactions, 0U);
+}
+
+TEST_F(ShardLockTransactions, ScansThatMissAShardLockNoOther) {
+  create(R"("name":"lone","database":18,"partition":"range","split_at":["m"],"replicas":1)");
+  const router::ShardMap& map = machines_[*leader()]->node->router()->map();
+  const auto shards = map.shards(map.database(18)->id);
+  const std::size_t kept = shards[0].replica_nodes.front().node.value() - 1;
+  const std::size_t lost = shards[1].replica_nodes.front().node.value() - 1;
+  ASSERT_NE(kept, lost);
+  const std::array clients{kept, connect(kept), connect(kept)};
+  for (const std::size_t client : clients) {
+    ASSERT_THAT(pipeline(client, {"SELECT 18", "MSET a 1 z 1"}), ElementsAre("OK", "OK"));
+  }
+  machines_[lost]->crash();
+  for (const std::size_t client : {clients[1], clients[2]}) {
+    scheduler_.run_until(scheduler_.now() + Duration::seconds(3));
+    send(client, {"DBSIZE"});
+  }
+  scheduler_.run_until(scheduler_.now() + Duration::milliseconds(2'500));  // the first has failed
+  const base::Instant began = scheduler_.now();
+  EXPECT_EQ(say(kept, "INCR a"), "2");
+  EXPECT_LT(scheduler_.now() - began, Duration::milliseconds(500));
 }
 
 TEST_F(ShardLockTransactions, AFlushIsOrderedBetweenEarlierAndLaterWrites) {

@@ -160,8 +160,8 @@ port::Task<base::Status> cut_with_locks(Cut* cut) {
   co_return taken;
 }
 
-// Answers the calls. Returns false instead if the attempt must be repeated.
-port::Task<bool> attempt_cut(Coordinator* coordinator, const CutCalls* calls, bool locks) {
+// Answers the calls. After an error, those that still wait need another attempt.
+port::Task<base::Status> attempt_cut(Coordinator* coordinator, const CutCalls* calls, bool locks) {
   Cut cut{.coordinator = coordinator, .calls = calls};
   const base::Status status = co_await (locks ? cut_with_locks(&cut) : cut_without_locks(&cut));
   if (!status.has_value()) {
@@ -170,7 +170,7 @@ port::Task<bool> attempt_cut(Coordinator* coordinator, const CutCalls* calls, bo
     if (status.error().code != base::ErrorCode::conflict) {
       calls->front()->end(std::unexpected(status.error()));
     }
-    co_return false;
+    co_return status;
   }
   std::vector<std::string> answers(calls->size());
   for (std::size_t i = 0; i < cut.pages.size(); ++i) {
@@ -179,7 +179,7 @@ port::Task<bool> attempt_cut(Coordinator* coordinator, const CutCalls* calls, bo
   for (std::size_t i = 0; i < answers.size(); ++i) {
     (*calls)[i]->end(std::move(answers[i]));
   }
-  co_return true;
+  co_return {};
 }
 
 port::Completion<> pause_between_cuts(Coordinator& coordinator, base::Duration pause) {
@@ -208,7 +208,7 @@ port::Task<> ScanCuts::serve(model::KeyspaceId keyspace) {
   std::deque<std::shared_ptr<Call>>& queue = waiting_[keyspace];
   // start() must return before an answer.
   co_await port::completion([this](auto done) { coordinator_.async_calls.soon(std::move(done)); });
-  for (unsigned failures = 0; !queue.empty();) {
+  for (unsigned conflicts = 0; !queue.empty();) {
     if (const auto reason = coordinator_.async_calls.abort_reason(queue.front()->deadline)) {
       queue.front()->end(std::unexpected(*reason));
     }
@@ -219,13 +219,16 @@ port::Task<> ScanCuts::serve(model::KeyspaceId keyspace) {
     const CutCalls calls(queue.begin(),
                          queue.begin() + std::min(std::ssize(queue), std::ptrdiff_t{kCutCallsMax}));
     const base::Instant began = executor.now();
-    const bool locks = failures > 0;
-    const bool is_done = co_await attempt_cut(&coordinator_, &calls, locks);
-    failures = is_done ? 0 : failures + 1;
+    const bool locks = conflicts > 0;
+    const base::Status status = co_await attempt_cut(&coordinator_, &calls, locks);
+    // Locks help only against writers. If a shard is unavailable, they would stop the others too.
+    const bool is_conflict =
+        !status.has_value() && status.error().code == base::ErrorCode::conflict;
+    conflicts = is_conflict ? conflicts + 1 : 0;
     if (locks) {
       const base::Duration pause =
-          is_done ? std::min((executor.now() - began) * kCutPauseFactor, kCutPauseMax)
-                  : router::AsyncCalls::backoff_after_moves(failures - 2);
+          is_conflict ? router::AsyncCalls::backoff_after_moves(conflicts - 2)
+                      : std::min((executor.now() - began) * kCutPauseFactor, kCutPauseMax);
       co_await pause_between_cuts(coordinator_, pause);
     }
   }
