@@ -222,7 +222,9 @@ void SeriesReceiver::tick() {
     if (!is_dead && source.silent_ticks <= kSilentTicksMax) {
       continue;
     }
-    if (!std::exchange(source.is_written_off, true) && !source.has_ended) {
+    // A sender may have published between its last report and its death.
+    const bool is_first = !std::exchange(source.is_written_off, true);
+    if ((is_first || (is_dead && source.series != 0)) && !source.has_ended) {
       report_loss(peer);
       source.has_ended = is_dead;  // a partitioned sender may continue
     } else if (is_report_due(peer, source)) {

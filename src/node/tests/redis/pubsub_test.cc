@@ -125,6 +125,24 @@ TEST_F(ChannelsTest, ALastingPartitionIsReportedToLaterSubscribersToo) {
   }
 }
 
+TEST_F(ChannelsTest, ASenderThatDiesBehindAPartitionIsReportedAgain) {
+  start_three();
+  wait_for_version();
+  const auto speaker = connect(2);
+  const auto first = connect(0);
+  ask(*first, "SUBSCRIBE news");
+  ASSERT_TRUE(run_until([&] { return ask(*speaker, "PUBLISH news one") == ":1\r\n"; }));
+  ASSERT_TRUE(hears(*first, "one"));
+  fabric_.partition("n1", "n3");
+  ASSERT_TRUE(run_until([&] { return first->closed; }, Duration::seconds(70)));
+  const auto second = connect(0);
+  EXPECT_TRUE(ask(*second, "SUBSCRIBE news").contains("subscribe"));
+  ask(*speaker, "PUBLISH news two");
+  machines_[2]->crash();
+  fabric_.heal("n1", "n3");
+  EXPECT_TRUE(run_until([&] { return second->closed; }, Duration::seconds(70)));
+}
+
 TEST_F(ChannelsTest, AnEventOfAKeyReachesEveryListenerOnceWhoeverSetAndWroteIt) {
   start_three();
   wait_for_version();
