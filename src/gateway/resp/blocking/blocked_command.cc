@@ -203,6 +203,9 @@ void BlockedCommand::take(Arguments args) {
   if (may_write(id_) && all_.server_.pause.is_on()) {  // a pop is a write
     state_ = State::backing_off;
     retry_at_ = all_.server_.executor.now() + kRest;
+    if (confirms_until_.has_value()) {  // the pause must not use up the time of the next peek
+      confirms_until_ = retry_at_ + all_.server_.options.call_deadline;
+    }
     arm();
     return;
   }

@@ -238,6 +238,21 @@ TEST_F(Blocking, ATimeoutThatNoLeaderConfirmsIsADefiniteError) {
   }
 }
 
+TEST_F(Blocking, ALongPauseLeavesAPeekAllOfItsTime) {
+  world_.router.loses_wakeups = true;
+  block(*client_, "BLPOP l 1");
+  third_->command("RPUSH l a");
+  ASSERT_EQ(third_->command("CLIENT PAUSE 9000 WRITE"), "+OK\r\n");
+  world_.run(Duration::seconds(8));
+  world_.router.before_call = [](const router::Call& call) {
+    const bool has_time = call.deadline > call.began + Duration::seconds(1);
+    return has_time ? std::nullopt
+                    : std::optional(base::Error{base::ErrorCode::deadline_exceeded, {}});
+  };
+  world_.run(Duration::seconds(2));
+  EXPECT_EQ(client_->take(), "*2\r\n$1\r\nl\r\n$1\r\na\r\n");
+}
+
 TEST_F(Blocking, ALostWakeupHidesNoElement) {
   world_.router.loses_wakeups = true;
   block(*client_, "BLPOP s l 2");

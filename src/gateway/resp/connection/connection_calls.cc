@@ -8,8 +8,10 @@ namespace ostraka::gateway::resp {
 
 bool Connection::is_writing(base::Instant begun_by, bool ignores_job) const {
   for (const Slot* slot = pipeline_.slots().first(); slot != nullptr; slot = slot->next) {
-    const bool may_have_effects = has_effects(slot->id) || slot->id == CommandId::exec ||
-                                  slot->id == CommandId::ostraka_commit;
+    // The commit of a handle counts on the handle's own connection, where a pause may hold it.
+    const bool may_have_effects =
+        has_effects(slot->id) || slot->id == CommandId::exec ||
+        (slot->id == CommandId::ostraka_commit && client_.open != nullptr);
     const bool only_waits =
         slot->next == nullptr && blocking_.is_blocked() && !blocking_.command().is_being_served();
     if (may_have_effects && !slot->done && slot->started <= begun_by && !only_waits &&

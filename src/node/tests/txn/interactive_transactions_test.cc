@@ -197,6 +197,19 @@ TEST_F(InteractiveTransactions, TheCommitWaitsForAPauseOfWrites) {
   EXPECT_THAT(answers(0, 1), ElementsAre("OK"));
 }
 
+TEST_F(InteractiveTransactions, TheHeldCommitOfAHandleIsNoWriteInFlight) {
+  const std::string id = say(0, "OSTRAKA.BEGIN HANDLE");
+  ASSERT_EQ(say(0, "OSTRAKA.STEP " + id + " 1 SET a 1"), "OK");
+  const std::size_t admin = connect(0);
+  ASSERT_EQ(say(admin, "CLIENT PAUSE 10000 WRITE"), "OK");
+  send(0, {"OSTRAKA.COMMIT " + id + " 2"});
+  EXPECT_FALSE(
+      run_until([this] { return !clients_[0].answers().empty(); }, Duration::milliseconds(300)));
+  EXPECT_EQ(say(admin, "CLIENT PAUSE 20000 WRITE"), "OK");
+  say(admin, "CLIENT UNPAUSE");
+  EXPECT_THAT(answers(0, 1), ElementsAre("OK"));
+}
+
 TEST_F(InteractiveTransactions, ScriptsArePartOfIt) {
   const std::string load =
       "SCRIPT LOAD \"return redis.call('INCR', 'b' .. redis.call('GET', 'a'))\"";

@@ -28,7 +28,7 @@ constexpr base::ByteView kElementItself = "#";
 constexpr std::size_t kSortValuesMax = 1'000'000;
 constexpr std::size_t kSortBytesMax = std::size_t{64} << 20;
 constexpr std::string_view kSortTooLarge =
-    "ERR the patterns of SORT name too much data: use LIMIT or fewer patterns";
+    "ERR the patterns of SORT name too much data: use fewer patterns, or LIMIT for those of GET";
 
 // Whether the names that the patterns form with the elements fit in one command.
 bool patterns_fit(Arguments patterns, std::size_t elements, std::size_t element_bytes) {
