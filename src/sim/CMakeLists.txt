@@ -106,6 +106,7 @@ set(scenario_names
     pipelines_grouped
     pipelines_leader_changes
     pipelines_resharding
+    placement_node_loss
     power_all
     primary_backup_availability
     primary_backup_performance
@@ -307,6 +308,7 @@ ostraka_module(
     swarm/convergence.cc
     swarm/draw.cc
     swarm/recovery_drill.cc
+    swarm/drill_operator.cc
     swarm/loss_drill.cc
     swarm/member_operator.cc
     swarm/random_operator.cc
@@ -430,6 +432,7 @@ ostraka_module(
     swarm/convergence.h
     swarm/draw.h
     swarm/recovery_drill.h
+    swarm/drill_operator.h
     swarm/loss_drill.h
     swarm/member_operator.h
     swarm/random_operator.h

@@ -151,8 +151,10 @@ class Run {
     quiet_end();
     if (Parameters more = scenario_.options; take_number(more, "recover", 0) != 0) {
       internal::run_recovery_drill(world_);
-    } else if (take_number(more, "lose", 0) != 0) {
-      internal::run_loss_drill(world_);
+    } else if (const auto drill = take_number(more, "lose", 0); drill == 1) {
+      internal::run_migration_drill(world_);
+    } else if (drill == 2) {
+      internal::run_placement_drill(world_);
     }
     return result();
   }

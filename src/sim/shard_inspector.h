@@ -77,6 +77,7 @@ class ShardInspector {
     replicas_.clear();
   }
   [[nodiscard]] bool any() const { return !replicas_.empty(); }
+  void write_off(model::NodeId node) { watch_.write_off(node); }
   [[nodiscard]] const ShardOwnershipChecker& watch() const { return watch_; }
 
  private:

@@ -91,8 +91,9 @@ std::optional<std::string> ShardOwnershipChecker::take(model::ShardId shard,
     const bool is_successor = known == held_.end() && covers(other->second, bounds) &&
                               bounds.epoch == other->second.epoch.next();
     const bool has_grown = known != held_.end() && !covers(known->second, bounds);
+    const bool is_recovered = known == held_.end() && written_off_.contains(other->first);
     // A shard that takes over another shard's keys must take all of them.
-    if (!covers(bounds, other->second) || !(is_successor || has_grown)) {
+    if (!is_recovered && (!covers(bounds, other->second) || !(is_successor || has_grown))) {
       return "I-G1: shard " + name(shard) + " holds " + interval_text(bounds) + ", shard " +
              name(other->first) + " " + interval_text(other->second);
     }
@@ -101,6 +102,14 @@ std::optional<std::string> ShardOwnershipChecker::take(model::ShardId shard,
   }
   held_[shard] = bounds;
   return std::nullopt;
+}
+
+void ShardOwnershipChecker::write_off(model::NodeId node) {
+  for (const auto& [where, bounds] : seen_) {
+    if (where.second == node) {
+      written_off_.insert(where.first);
+    }
+  }
 }
 
 std::string ShardOwnershipChecker::gap_in(model::KeyspaceId keyspace) const {

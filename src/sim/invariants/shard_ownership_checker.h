@@ -31,6 +31,8 @@ class ShardOwnershipChecker {
 
   // Checks a replica that has just taken a step. Returns the first violation, if any.
   [[nodiscard]] std::optional<std::string> inspect(const ReplicaRange& copy, const Others& others);
+  // A forced recovery may continue the node's shards from any earlier or later bounds.
+  void write_off(model::NodeId node);
   // Describes a range of `keyspace` that no shard owns; empty if there is no gap.
   [[nodiscard]] std::string gap_in(model::KeyspaceId keyspace) const;
   [[nodiscard]] const std::map<model::ShardId, model::ShardBounds>& held() const { return held_; }
@@ -48,6 +50,7 @@ class ShardOwnershipChecker {
   std::map<model::ShardId, model::ShardBounds> held_;  // newest bounds on any replica
   // Each replica's bounds at its last step.
   std::map<std::pair<model::ShardId, model::NodeId>, model::ShardBounds> seen_;
+  std::set<model::ShardId> written_off_;
   std::set<model::ShardId> ended_;  // shards whose whole range another shard took over
 };
 

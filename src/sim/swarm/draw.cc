@@ -52,7 +52,7 @@ class Draw {
       : prng_(seed ^ 0x737761726d),
         has_standby_(base::Prng(seed ^ 0x7374616e646279).chance(1, kStandbyOneIn)),
         recovers_(base::Prng(seed ^ 0x7265636f766572).chance(1, 5)),
-        loses_node_(base::Prng(seed ^ 0x6c6f7365).chance(1, 4)),
+        loss_drill_(base::Prng(seed ^ 0x6c6f7365).below(4)),
         cached_keys_(draw_cached_keys(seed)),
         cache_kind_(base::Prng(seed ^ 0x6576696374).below(6)),
         reactors_(draw_reactors(seed)),
@@ -120,7 +120,7 @@ class Draw {
         "list_segments={:d} sentinel={:d} recover={:d} pause_heartbeats={:d}",
         dead_after_ms, one_of({0, 4'000}), cached_keys_, reactors_, has_long_lists_, has_sentinels_,
         recovers_, pauses_heartbeats_);
-    options_ += loses_node_ ? " lose=1" : "";
+    options_ += loss_drill_ < 2 ? fmt::format(" lose={}", loss_drill_ + 1) : "";
     options_ += has_lease_reads_ ? " lease_reads=1" : "";
     options_ += has_log_replicas_ ? " zones=abwabab" : "";
     loses_data_ = prng_.chance(1, 3);
@@ -372,11 +372,9 @@ class Draw {
     }
   }
 
-  // Leases of any kind, TTLs and timestamps across clusters promise nothing if clocks stand still.
+  // Read leases and the lock of an automatic failover promise nothing if clocks stand still.
   void freezes() {
-    const bool needs_clocks = has_lease_reads_ || has_standby_ || cache_kind_ <= 1 ||
-                              text_.contains(" ring ") || text_.contains("workload etcd") ||
-                              text_.contains("workload sites");
+    const bool needs_clocks = has_lease_reads_ || text_.contains("failover");
     if (!needs_clocks) {
       line("random 1000 {} every 3000 freeze", kRunMs - 4'000);
     }
@@ -444,9 +442,9 @@ class Draw {
   }
 
   base::Prng prng_;
-  bool has_standby_;  // a second cluster follows the first
-  bool recovers_;     // the run ends with `ostraka recover`
-  bool loses_node_;   // otherwise with the loss of a node during a migration
+  bool has_standby_;          // a second cluster follows the first
+  bool recovers_;             // the run ends with `ostraka recover`
+  std::uint64_t loss_drill_;  // otherwise 0 and 1 end it with the loss of nodes
   int cached_keys_;
   std::uint64_t cache_kind_;  // 0: database 1 has a size limit; 1: a keyspace has; otherwise none
   std::int64_t reactors_;
