@@ -448,7 +448,7 @@ std::string StateMachine::expired_command(base::WallTime now, std::size_t max) {
 }
 
 UnresolvedTxns StateMachine::unresolved_txns(base::WallTime now, std::size_t max) const {
-  return impl_->state.work.is_open() ? UnresolvedTxns() : impl_->steps.unresolved_txns(now, max);
+  return impl_->steps.unresolved_txns(now, max);
 }
 
 bool StateMachine::has_expired_sessions(base::WallTime now) const {

@@ -28,6 +28,8 @@ class Driver {
   [[nodiscard]] virtual model::NodeId leader() const = 0;
   // The state machine is consistent: not inside an apply, not installing a snapshot, not failed.
   [[nodiscard]] virtual bool can_read() const = 0;
+  // As can_read(), but also between the turns of a long entry, which makes a prefetch wait.
+  [[nodiscard]] virtual bool can_prefetch() const = 0;
   // Entries of earlier terms may still have to be applied. Until then, the state of a new leader
   // may refer to tables that have been collected.
   [[nodiscard]] virtual bool is_catching_up() const = 0;

@@ -469,9 +469,10 @@ protocol::RequestId Replica::Impl::next_request() {
 
 // A read between the commands of an entry, or while a snapshot replaces the state, would see a
 // partial result.
-bool Replica::Impl::can_read() const {
-  return !apply_loop_.applying() && !apply_loop_.is_inside_entry() && !apply_loop_.paused() &&
-         !state_.error.has_value();
+bool Replica::Impl::can_read() const { return can_prefetch() && !apply_loop_.is_inside_entry(); }
+
+bool Replica::Impl::can_prefetch() const {
+  return !apply_loop_.applying() && !apply_loop_.paused() && !state_.error.has_value();
 }
 
 bool Replica::Impl::is_catching_up() const {

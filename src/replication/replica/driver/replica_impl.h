@@ -93,6 +93,7 @@ class Replica::Impl final : public Driver,
   }
   [[nodiscard]] model::NodeId leader() const override { return state_.leader(); }
   [[nodiscard]] bool can_read() const override;
+  [[nodiscard]] bool can_prefetch() const override;
   [[nodiscard]] bool is_catching_up() const override;
   [[nodiscard]] model::LogIndex last_index() const override {
     return parts_.protocol->status().last_index;

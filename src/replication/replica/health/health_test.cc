@@ -132,9 +132,15 @@ TEST(LeaderHealth, ALeaderWithDamagedDataTriesEachUnfitVoterOnce) {
 }
 
 TEST(LeaderHealth, ALogOnlyLeaderTriesAnUnfitVoterThatHasTheData) {
-  DriverWorld world;
-  ASSERT_TRUE(world.replica->state_machine().become_log_only().has_value());
+  DriverWorld world({}, nullptr, {}, {.learns_bounds = true});
   world.lead();
+  world.raise_version(model::kClusterVersionLogReplicas.value());  // it never learns its bounds
+  world.replica->write_out();
+  ASSERT_TRUE(world.replica->reload_state());
+  world.run();
+  world.replica->campaign();
+  world.run();
+  ASSERT_TRUE(world.replica->is_log_only() && world.replica->leads());
   for (const model::NodeId id : {kPeer, kThird}) {
     world.protocol->configuration_now.voters.push_back({id, {}, "n", "n:1"});
   }

@@ -18,7 +18,7 @@ std::optional<base::Error> TableGate::error_for(base::ByteView command) {
     return backlog_error_;
   }
   const base::Status status =
-      env_.driver.can_read() ? env_.state_machine.prefetch(command) : base::Status();
+      env_.driver.can_prefetch() ? env_.state_machine.prefetch(command) : base::Status();
   return status.has_value() ? std::nullopt : std::optional(status.error());
 }
 
@@ -74,9 +74,13 @@ bool TableGate::fetch(Batch& batch) {
     const port::EngineMisses* const misses = port::EngineCache::table_misses();
     for (std::size_t i = batch.fetched; i < errors.size(); ++i) {
       errors[i] = error_for(batch.commands[i]);
-      if (i == batch.fetched && !errors[i].has_value() && (misses == nullptr || misses->empty())) {
-        ++batch.fetched;
+      if (i != batch.fetched || (misses == nullptr ? errors[i].has_value() : !misses->empty())) {
+        continue;
       }
+      if (const auto error = std::exchange(errors[i], std::nullopt); error.has_value()) {
+        batch.commands[i] = codec::store_failure_command(*error);
+      }
+      ++batch.fetched;
     }
   };
   const auto retry = [this, &batch] {

@@ -61,7 +61,7 @@ class TableGate {
     std::vector<std::string> commands;
     std::size_t bytes = 0;
     port::ColdRead cold = {};
-    std::size_t fetched = 0;  // the first commands, whose data has been found
+    std::size_t fetched = 0;  // the first commands, which have their data or their error
   };
 
   [[nodiscard]] bool is_ready(std::span<const base::ByteView> commands);

@@ -100,7 +100,7 @@ class LongCommands : public ::testing::Test {
     return turns;
   }
 
-  DriverWorld world_;
+  DriverWorld world_{{}, nullptr, {.keys_max = 100}};
   const std::vector<std::string>* effects_;
   std::unique_ptr<SuspendingDryRun> dry_run_;
 };

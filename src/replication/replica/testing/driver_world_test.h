@@ -162,14 +162,16 @@ class TestRead final : public Read {
 class DriverWorld {
  public:
   explicit DriverWorld(const Options& options = {}, port::ScriptRunner* scripts = nullptr,
-                       const engine_memory::CacheModel& cache = {})
+                       const engine_memory::CacheModel& cache = {},
+                       const kv::StateMachineOptions& state_options = {})
       : executor_(scheduler_, clock_, 1) {
     files_ = disk_.open_process();
     engine_ = *engine_memory::open(*files_, executor_, {.cache = cache});
     auto owned = std::make_unique<ScriptedProtocol>();
     protocol = owned.get();
     protocol->configuration_now.voters.push_back({kSelf, {}, "n1", "n1:1"});
-    auto state = std::make_unique<kv::StateMachine>(kShard, *engine_, kv::SessionLimits{});
+    auto state =
+        std::make_unique<kv::StateMachine>(kShard, *engine_, kv::SessionLimits{}, state_options);
     OSTRAKA_ASSERT(state->load().has_value(), "an empty engine loads");
     log.set_manual(true);
     Parts parts{kShard,           kSelf, executor_, log, peers, host,    std::move(owned),

@@ -4,6 +4,7 @@
 #include "port/cold_read.h"
 #include "storage/kv/dry_run.h"
 #include "storage/kv/test_world.h"
+#include "storage/kv/unresolved_txns.h"
 
 #include <gtest/gtest.h>
 
@@ -110,6 +111,7 @@ TEST_F(LongWorkTest, AnEntryIsInvisibleUntilItsLastTurn) {
     ASSERT_FALSE(machine_.write_out().has_value());
     ASSERT_FALSE(machine_.erase().has_value());
     ASSERT_TRUE(machine_.collect_garbage(100));
+    ASSERT_TRUE(machine_.unresolved_txns({}, 1).has_unresolved);  // so recovery asks again
     executor_.drain();
   }
   EXPECT_GT(turns, kMembers / 16);

@@ -9,6 +9,10 @@ namespace ostraka::kv {
 
 UnresolvedTxns find_unresolved_txns(const ShardState& state, base::WallTime now, std::size_t max) {
   UnresolvedTxns found;
+  if (state.work.is_open()) {
+    found.has_unresolved = true;  // unknown for now, so the caller must ask again
+    return found;
+  }
   const LockTable& locks = state.locks;
   found.has_unresolved = locks.has_locks() || !locks.txn_records().empty();
   if (state.meta.extent.frozen() ||
