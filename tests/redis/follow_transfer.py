@@ -60,6 +60,7 @@ class Source:
         self.offset = 0
         self.replica = None
         self.fields = None  # the keys and fields that exist; None: it refuses HEXISTS
+        self.breaks_probe = False  # the connection of the first HEXISTS
         threading.Thread(target=self.accept, daemon=True).start()
 
     def accept(self):
@@ -70,6 +71,10 @@ class Source:
     def answer(self, connection):
         with contextlib.suppress(OSError), connection.makefile("rb") as stream:
             while (name := (words := read_whole(stream)[1])[0]) != b"PSYNC":
+                if name == b"HEXISTS" and self.breaks_probe:
+                    self.breaks_probe = False
+                    connection.shutdown(socket.SHUT_RDWR)
+                    return
                 if name == b"HEXISTS" and self.fields is not None:
                     connection.sendall(b":%d\r\n" % (tuple(words[1:]) in self.fields))
                     continue
@@ -149,10 +154,19 @@ def renewed_deadlines(ours, endpoint):
     assert deadlines(ours, "m") == [FAR]
 
 
+def key_by_key_from_a_source_that_takes_replicas(ours, endpoint):
+    with real_redis() as (server, redis):
+        redis.ask("SET", "k", "v")
+        run("import", f"redis://{server.endpoint}", "--endpoint", endpoint, "--key-by-key")
+        assert b"sync_full:0" in redis.ask("INFO", "stats").content
+    assert ours.ask("GET", "k").content == b"v"
+
+
 def expired_field_that_the_source_has_not_deleted(ours, endpoint):
     """Redis 8.8 replies -2 for the field 0, but replicates the whole command."""
     source = Source(dump_of(timed_hash(b"h", [PAST, PAST, PAST, FAR])))
     source.fields = {(b"h", b"1"), (b"h", b"3")}
+    source.breaks_probe = True
     with following(source, endpoint) as importing:
         source.write(ours, "HPERSIST h FIELDS 2 0 1", f"HPEXPIREAT h {FAR + 1} FIELDS 2 2 3")
         end(importing)
@@ -334,7 +348,8 @@ CASES = (renewed_deadlines, lost_source, killed_import, database_of_a_replica,
          followed_database_that_is_not_here, swapped_databases, commands_of_other_versions,
          files_of_newer_servers, files_of_older_servers, progress_on_a_terminal, long_key,
          read_database_that_is_not_here, source_that_takes_no_replica, functions,
-         expired_field_that_the_source_has_not_deleted)
+         expired_field_that_the_source_has_not_deleted,
+         key_by_key_from_a_source_that_takes_replicas)
 
 
 def run_cases(cases, names):

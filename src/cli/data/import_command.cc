@@ -64,9 +64,8 @@ class ImportCommand final : public Command {
         "After the initial load, keep replicating writes from the running source until Ctrl-C");
     app->add_flag("--one-node", takes_one_node_,
                   "Import only the named server of a Redis Cluster instead of all masters");
-    app->add_flag(
-        "--key-by-key", allows_key_by_key_,
-        "Read a Redis that accepts no replica without a snapshot; stop its writers first");
+    app->add_flag("--key-by-key", is_key_by_key_,
+                  "Read a Redis without a snapshot; stop its writers first");
     app->add_flag("--skip-module-values", skips_module_values_,
                   "Import a Redis source without the keys and the auxiliary data of modules");
     app->add_flag("--skip-member-ttls", skips_member_ttls_,
@@ -369,9 +368,8 @@ class ImportCommand final : public Command {
       print_error(fmt::format("{} belongs to a Redis Cluster: importing its {} masters",
                               seed_.address, topology_.servers.size()));
     }
-    OSTRAKA_ASSIGN(parts_,
-                   migrate::fetch_dumps(topology_.servers, spool_, follows_ ? &following_ : nullptr,
-                                        allows_key_by_key_));
+    OSTRAKA_ASSIGN(parts_, migrate::fetch_dumps(topology_.servers, spool_,
+                                                follows_ ? &following_ : nullptr, is_key_by_key_));
     return {};
   }
 
@@ -518,7 +516,7 @@ class ImportCommand final : public Command {
   LoadEndpoints endpoints_;
   migrate::TargetDatabases databases_;
   bool takes_one_node_ = false;
-  bool allows_key_by_key_ = false;
+  bool is_key_by_key_ = false;
   bool replaces_ = false;
   bool skips_module_values_ = false;
   bool skips_member_ttls_ = false;

@@ -14,6 +14,7 @@
 #include <csignal>
 #include <cstdio>
 #include <optional>
+#include <thread>
 #include <utility>
 #include <vector>
 
@@ -83,9 +84,18 @@ class FollowedStreams {
     if (!stream.end->problem.empty()) {
       return {};  // the source's state is another one anyway
     }
-    base::Status removed = stream.follower->remove_revived_fields(stream.source->server());
-    if (removed.has_value() || removed.error().code != base::ErrorCode::unsupported) {
-      return removed;
+    // The pass is idempotent, and a change of the target's leader must not fail the import.
+    constexpr int kAttemptsMax = 30;
+    base::Status removed;
+    for (int attempt = 1;; ++attempt) {
+      removed = stream.follower->remove_revived_fields(stream.source->server());
+      if (!removed.has_value() && removed.error().code == base::ErrorCode::unsupported) {
+        break;
+      }
+      if (removed.has_value() || attempt == kAttemptsMax) {
+        return removed;
+      }
+      std::this_thread::sleep_for(std::chrono::seconds(1));
     }
     progress_.end();
     console::print_error(fmt::format(

@@ -27,7 +27,12 @@ base::Status fetch_key_by_key(const client::RedisServer& server, DumpFile& file)
 }
 
 base::Status fetch_dump(const client::RedisServer& server, DumpFile& file, const std::string& spool,
-                        LiveImport* following, bool allows_key_by_key) {
+                        LiveImport* following, bool is_key_by_key) {
+  if (is_key_by_key && following == nullptr) {
+    console::print_error(fmt::format(
+        "the keys of {} are read one by one, without a consistent snapshot", server.address));
+    return fetch_key_by_key(server, file);
+  }
   auto source = std::make_unique<ReplicationSource>();
   const base::Status begun = source->begin(server);
   if (begun.has_value()) {
@@ -50,31 +55,23 @@ base::Status fetch_dump(const client::RedisServer& server, DumpFile& file, const
         base::ErrorCode::unsupported,
         "it does not accept a replica, so it cannot be followed: " + begun.error().context);
   }
-  if (!allows_key_by_key) {
-    return base::fail(
-        base::ErrorCode::unsupported,
-        fmt::format("it does not accept a replica ({}), so it provides no snapshot; nothing was "
-                    "written. Import an RDB file, or stop its writers and add --key-by-key",
-                    begun.error().context));
-  }
-  console::print_error(
-      fmt::format("{} does not accept a replica ({}): its keys are read one by one, without a "
-                  "consistent snapshot",
-                  server.address, begun.error().context));
-  return fetch_key_by_key(server, file);
+  return base::fail(
+      base::ErrorCode::unsupported,
+      fmt::format("it does not accept a replica ({}), so it provides no snapshot; nothing was "
+                  "written. Import an RDB file, or stop its writers and add --key-by-key",
+                  begun.error().context));
 }
 
 }  // namespace
 
 base::Result<SourceParts> fetch_dumps(std::span<const client::RedisServer> servers,
                                       const std::string& spool, LiveImport* following,
-                                      bool allows_key_by_key) {
+                                      bool is_key_by_key) {
   SourceParts parts;
   for (const client::RedisServer& server : servers) {
     SourcePart part{.name = server.address, .file = {}};
     OSTRAKA_ASSIGN(part.file, DumpFile::make_temporary(spool));
-    if (const base::Status fetched =
-            fetch_dump(server, part.file, spool, following, allows_key_by_key);
+    if (const base::Status fetched = fetch_dump(server, part.file, spool, following, is_key_by_key);
         !fetched.has_value()) {
       return base::fail(fetched.error().code, server.address + ": " + fetched.error().context);
     }

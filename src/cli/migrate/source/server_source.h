@@ -15,9 +15,9 @@ namespace ostraka::migrate {
 
 // The dumps are stored in unlinked files in the directory `spool`. If `following` is not null, it
 // takes over each server's replication stream, in the order of the parts. Errors name the server.
-// `allows_key_by_key`: a server that accepts no replica is read without a snapshot.
+// `is_key_by_key`: without `following`, the servers are read without a snapshot.
 [[nodiscard]] base::Result<SourceParts> fetch_dumps(std::span<const client::RedisServer> servers,
                                                     const std::string& spool, LiveImport* following,
-                                                    bool allows_key_by_key);
+                                                    bool is_key_by_key);
 
 }  // namespace ostraka::migrate
