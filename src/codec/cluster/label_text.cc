@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <optional>
+#include <utility>
 
 namespace ostraka::codec {
 namespace {
@@ -81,9 +82,19 @@ std::string plain_label_selector(std::string_view selector) {
 
 std::vector<std::string> plain_label_names(const std::vector<std::string>& names) {
   std::vector<std::string> plain;
+  const auto add = [&plain](std::string name) {
+    if (std::ranges::count(plain, name) == 0) {
+      plain.push_back(std::move(name));
+    }
+  };
   for (std::string_view text : names) {
+    // "data center" may be one label or two. Spreading over a label that no node has does no harm.
+    if (std::string whole = plain_label_word(text);
+        whole.contains(' ') && whole.find_first_of(",;") == std::string::npos) {
+      add(std::move(whole));
+    }
     for (skip_any_of(kLabelWordEnds, text); !text.empty(); skip_any_of(kLabelWordEnds, text)) {
-      plain.push_back(take_label_word(text));
+      add(take_label_word(text));
     }
   }
   return plain;

@@ -44,7 +44,9 @@ TEST(LabelText, StoredRecordsAreReadInThePlainForm) {
   ASSERT_TRUE(
       decode_directory_record(directory_key(keyspace.id), encode(keyspace), read).has_value());
   EXPECT_EQ(read.nodes.front().labels, (model::Labels{{"host", "m1"}, {"witness", "true"}}));
-  EXPECT_EQ(read.keyspaces.front().spread, (std::vector<std::string>{"zone", "rack", "row"}));
+  EXPECT_EQ(read.keyspaces.front().spread,
+            (std::vector<std::string>{"zone", "rack row", "rack", "row"}));
+  EXPECT_EQ(plain_label_names(read.keyspaces.front().spread), read.keyspaces.front().spread);
   EXPECT_EQ(read.keyspaces.front().prefer_leader, "zone=a");
   EXPECT_EQ(read.keyspaces.front().zone_replicas, (model::ZoneCounts{{"a", 2}, {"b", 1}}));
 }
