@@ -53,6 +53,11 @@ void DirectoryCheck::conclude(base::Instant now, const ChildProcess::State& list
     problem_ = fmt::format(
         "{} does not find it in {}, but --backup-dir must be one directory for all nodes", name_,
         backups_.directory());
+    if (listed.succeeded != true) {
+      constexpr std::size_t kReasonBytesMax = 300;
+      problem_ += "; its listing failed: " +
+                  listed.output.substr(0, std::min(listed.output.find('\n'), kReasonBytesMax));
+    }
   }
 }
 
