@@ -77,7 +77,9 @@ def fill(node):
         ("GEOADD", "g", *(word for member in (*members, "x") for word in (1, 1, member))),
         ("XADD", "x", "1-1", "f", b"v" * MEGA), ("XGROUP", "CREATE", "x", "group", 0),
         ("XREADGROUP", "GROUP", "group", "c", "STREAMS", "x", ">"),
-        ("EVAL", "for i = 1, 9000 do redis.call('XADD', KEYS[1], i, 'f', 'v') end", 1, "pending"),
+        # ask() repeats a command whose outcome is unknown.
+        ("EVAL", "redis.call('DEL', KEYS[1]) "
+         "for i = 1, 9000 do redis.call('XADD', KEYS[1], i, 'f', 'v') end", 1, "pending"),
         ("XGROUP", "CREATE", "pending", "group", 0),
         ("XREADGROUP", "GROUP", "group", b"c" * (64 << 10), "STREAMS", "pending", ">")]
     for command in commands:

@@ -11,6 +11,7 @@ import time
 
 from keyspace_kinds import HOME, RANGES, SLOTS
 from nemesis_cluster import Violation
+from nemesis_log_replicas import PLAIN, TWO_LAYERS
 
 DISASTERS = ("lose", "wipe", "recover", "attach", "rebuild")
 
@@ -46,6 +47,9 @@ class Disasters:
         """One or two nodes are lost, perhaps while they receive a replica, and are replaced."""
         count = rng.choice([1, 2])
         self.grow_to(3 + count)
+        if count == 2 and TWO_LAYERS in self.cluster.keyspaces:
+            # Without its full replica and one log, only the checkpoint would be left.
+            self.checks.insist("keyspace", "alter", TWO_LAYERS.name, *PLAIN)
         self.prepare(rng, rng.choice([3, 5]) if count == 2 else 3)
         victims = self.minority(rng, count)
         target = victims[0].name

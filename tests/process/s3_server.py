@@ -20,7 +20,7 @@ DIRECT = urllib.request.build_opener(urllib.request.ProxyHandler({}))
 def find_program(package, name):
     """The path of the program, or None."""
     installed = pathlib.Path(__file__).parents[2] / "build" / package / "bin"
-    return shutil.which(name, path=f"{os.environ['PATH']}:{installed}")
+    return shutil.which(name, path=f"{installed}:{os.environ['PATH']}")
 
 
 def weed():

@@ -82,7 +82,7 @@ def check_store_outage(primary, standby, folder):
 
 
 def check_an_unreplicated_keyspace_needs_consent(primary, standby):
-    words = ("keyspace", "create", "carts", "--db", 20, "--replication", "leaderless",
+    words = ("keyspace", "create", "carts", "--db", ARCHIVE + 9, "--replication", "leaderless",
              "--replicas", 1)
     refuses(primary, words, "pass --skip-standby")
     order(primary.nodes[0], *words, "--skip-standby")

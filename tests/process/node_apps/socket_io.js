@@ -1,6 +1,6 @@
 // A Socket.IO server and client at each node. While the leader is killed, broadcasts reach the
-// clients of the surviving nodes once and in order. The third client misses only what is sent while
-// its node is down, as the adapter documents.
+// clients at most once and in order. The killed node may have accepted messages that nobody got, so
+// the other nodes disconnect their subscribers, and a client misses broadcasts only then.
 import assert from "node:assert/strict";
 import {once} from "node:events";
 import {createServer} from "node:http";
@@ -14,9 +14,10 @@ const BURST = 100;
 
 async function serve(node) {
   const [publisher, subscriber] = [new Redis(node), new Redis(node)];
-  for (const connection of [publisher, subscriber]) {
-    connection.on("error", node === leader ? () => {} : assert.ifError);
-  }
+  publisher.on("error", node === leader ? () => {} : assert.ifError);
+  subscriber.on("error", () => {});
+  const connections = {ready: 0};
+  subscriber.on("ready", () => ++connections.ready);
   const http = createServer().listen(0, "127.0.0.1");
   const server = new Server(http, {adapter: createAdapter(publisher, subscriber)});
   server.on("connection", (socket) => socket.join("room"));
@@ -25,7 +26,7 @@ async function serve(node) {
   const client = connect(`http://127.0.0.1:${http.address().port}`);
   client.on("number", (number) => heard.push(number));
   await once(client, "connect");
-  return {server, subscriber, heard};
+  return {server, subscriber, heard, connections};
 }
 
 const all = await Promise.all([...followers, leader].map(serve));
@@ -63,13 +64,16 @@ async function broadcastDuring(event) {
 
 await checkTogether(all);
 await broadcastDuring(killLeader());
+await waitUntil(() => staying.every(({connections}) => connections.ready > 1),
+  "the subscribers have reconnected");
 await checkTogether(staying);
 await broadcastDuring(restartLeader());
 await checkTogether(all);
 
-for (const {heard} of staying) {
-  assert.deepEqual(heard, numbersBelow(sent));
+for (const {heard, connections} of all) {
+  const steps = heard.map((number, i) => number - (heard[i - 1] ?? -1));
+  assert.ok(steps.every((step) => step > 0));
+  assert.ok(steps.filter((step) => step > 1).length < connections.ready);
 }
-assert.ok(all[2].heard.every((number, i, heard) => i === 0 || heard[i - 1] < number));
 console.log(`Socket.IO: ${sent} broadcasts in order, ${all[2].heard.length} at the killed node`);
 process.exit(0);
