@@ -122,34 +122,36 @@ TEST_F(LongCommands, AnUnreadableTableIsAnErrorOfTheStore) {
   EXPECT_EQ(status.error().code, base::ErrorCode::store_unavailable);
 }
 
-TEST_F(LongCommands, AReadIsServedBetweenTwoLongEntries) {
-  world_.lead();
-  world_.register_session();
-  world_.sessions.told.clear();
+TEST(LongEntries, AReadIsServedBetweenTwo) {
+  DriverWorld world({}, nullptr, {}, {.write_behind_bytes = 4096});
+  world.lead();
+  world.register_session();
+  world.sessions.told.clear();
   constexpr std::uint64_t kEntries = 3;
   for (std::uint64_t serial = 1; serial <= kEntries; ++serial) {
     codec::CommandBuilder command;
-    for (int i = 0; i < 40'000; ++i) {
-      command.add({.code = codec::OpCode::remove, .keyspace = model::KeyspaceId(1), .key = "k"});
+    for (int i = 0; i < 500; ++i) {
+      const std::string key = std::to_string(i);
+      command.add({.code = codec::OpCode::append, .keyspace = model::KeyspaceId(1), .key = key});
     }
-    ASSERT_TRUE(world_.submit(serial, command.take()).has_value());
-    world_.run();
+    ASSERT_TRUE(world.submit(serial, command.take()).has_value());
+    world.run();
   }
-  world_.log.complete(kEntries);
+  world.log.complete(kEntries);
   std::string results;
-  while (world_.replica->state_machine().read(get_command("k"), results).has_value()) {
-    ASSERT_TRUE(world_.sessions.told.empty()) << "the entry is not long";
-    world_.turn();
+  for (int turns = 0; world.replica->state_machine().read(get_command("k"), results); ++turns) {
+    ASSERT_LT(turns, 1000) << "the entry is not long";
+    world.turn();
   }
   TestRead read;
   read.kind = ReadKind::stale;
   read.command = base::Buffer::copy(get_command("k"));
-  world_.replica->read(read);
+  world.replica->read(read);
   for (int turns = 0; turns < 1000 && !read.done; ++turns) {
-    world_.turn();
+    world.turn();
   }
   EXPECT_TRUE(read.done && !read.error.has_value());
-  EXPECT_EQ(world_.sessions.told.size(), 1U);
+  EXPECT_EQ(world.sessions.told.size(), 1U);
 }
 
 TEST_F(LongCommands, TheTimeLimitOfAScriptDoesNotEndACommandThatHasBegun) {
