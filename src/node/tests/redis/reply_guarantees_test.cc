@@ -55,7 +55,7 @@ TEST_F(ReplyGuarantees, WaitWaitsForMoreThanAMajority) {
                                   "WAIT 9 0"}),
                 ElementsAre("2", "OK", "2", "OK", "OK", "2"));
   }
-  wait(Duration::seconds(30));  // the shards are quiesced
+  scheduler_.run_until(scheduler_.now() + Duration::seconds(30));  // the shards are quiesced
   EXPECT_EQ(say(0, "WAIT 2 1000"), "2");
 }
 
