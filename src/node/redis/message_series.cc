@@ -4,7 +4,9 @@
 
 #include <algorithm>
 #include <bit>
+#include <optional>
 #include <utility>
+#include <vector>
 
 namespace ostraka::node {
 namespace {
@@ -17,6 +19,14 @@ constexpr unsigned kSilentTicksMax = 16;
 constexpr unsigned kReportTicksMax = 512;
 // Bounds the age that a frame may claim.
 constexpr std::uint64_t kQuietMsMax = 3'600'000;
+
+// Whether the member's process is known to have ended. None: it is no member.
+std::optional<bool> is_refusing(const peer::Transport& transport, model::NodeId peer) {
+  const std::vector<peer::PeerConnectionStatus> members = transport.status();
+  const auto member = std::ranges::find(members, peer, &peer::PeerConnectionStatus::id);
+  return member == members.end() ? std::nullopt
+                                 : std::optional(member->failure == "connection refused");
+}
 
 }  // namespace
 
@@ -197,10 +207,7 @@ bool SeriesReceiver::is_report_due(model::NodeId peer, const Source& source) con
       (ticks % kReportTicksMax != 0 && (source.has_ended || !std::has_single_bit(ticks)))) {
     return false;
   }
-  return std::ranges::any_of(parts_.transport.status(),
-                             [peer](const peer::PeerConnectionStatus& member) {
-                               return member.id == peer && member.failure != "connection refused";
-                             });
+  return is_refusing(parts_.transport, peer) == false;
 }
 
 void SeriesReceiver::tick() {
@@ -218,7 +225,10 @@ void SeriesReceiver::tick() {
       ask(peer, SeriesFrame::poll, source);
     }
     source.silent_ticks = is_polled || !source.is_connected ? source.silent_ticks + 1 : 0;
-    const bool is_dead = std::exchange(source.is_dead, false);
+    // The transport reports no death that follows a partition.
+    const bool is_dead = std::exchange(source.is_dead, false) ||
+                         (source.is_written_off && source.series != 0 && !source.has_ended &&
+                          !source.is_connected && is_refusing(parts_.transport, peer) == true);
     if (!is_dead && source.silent_ticks <= kSilentTicksMax) {
       continue;
     }

@@ -372,9 +372,11 @@ class Draw {
     }
   }
 
-  // Read leases and the lock of an automatic failover promise nothing if clocks stand still.
+  // Read leases, etcd's leases and the lock of an automatic failover promise nothing if clocks
+  // stand still.
   void freezes() {
-    const bool needs_clocks = has_lease_reads_ || text_.contains("failover");
+    const bool needs_clocks = has_lease_reads_ || text_.contains("failover") ||
+                              (text_.contains("workload etcd") && !text_.contains(" leases=0"));
     if (!needs_clocks) {
       line("random 1000 {} every 3000 freeze", kRunMs - 4'000);
     }

@@ -38,7 +38,9 @@ class JobRunner::JobCall final : public router::Call {
       results_ = std::unexpected(results.error());
     }
     if (!results.has_value() && !is_answer_lost(results, true)) {
-      runner_.may_owe_messages_ = false;
+      if (runner_.job_ != nullptr) {
+        runner_.job_->may_owe_messages = false;
+      }
     } else if (!results.has_value() && !read_only) {
       runner_.server_.pause.note_unknown_outcome();
     }
@@ -112,7 +114,7 @@ JobRunner::JobRunner(const ConnectionContext& context, CommandPipeline& pipeline
 JobRunner::~JobRunner() { report_owed_messages(); }
 
 void JobRunner::report_owed_messages() {
-  if (std::exchange(may_owe_messages_, false)) {
+  if (job_ != nullptr && std::exchange(job_->may_owe_messages, false)) {
     server_.channels.publish_gap(kGapOfPublishers);
   }
 }
@@ -174,7 +176,7 @@ void JobRunner::submit_call() {
   call.consistency = job.needs_latest ? router::Consistency() : client_.consistency;
   call.deadline = deadline_;
   call.began = slot_->started;
-  may_owe_messages_ = !call.read_only && (job.has_messages || may_carry_messages(call));
+  job_->may_owe_messages = !call.read_only && (job.has_messages || may_carry_messages(call));
   client_.note_last(slot_->id, call);
   if (slot_->id == CommandId::ostraka_commit) {  // the call is a placeholder for the commit
     client_.last.read_only = !client_.open->may_have_written();
@@ -188,7 +190,6 @@ void JobRunner::finish(const JobResult<>& result) {
   if (!result.has_value()) {
     job_->context.reply.error(result.error());
   }
-  may_owe_messages_ = false;
   Slot& slot = *slot_;
   pipeline_.account(slot.id, slot.started, slot.reply, &slot);
   slot.done = true;
@@ -267,6 +268,7 @@ void JobRunner::send_next_chunk() {
 void JobRunner::drop_long_reply() {
   if (has_long_reply()) {
     pace_->disarm();
+    report_owed_messages();
     job_.reset();
   }
 }

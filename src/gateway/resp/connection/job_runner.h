@@ -74,6 +74,8 @@ class JobRunner {
     JobContext context;
     JobFunction deferred = nullptr;  // until its turn
     bool only_reads = false;  // the call that the job awaits; any other event may have an effect
+    // The job's write may be applied, and the messages that go with it are not published yet.
+    bool may_owe_messages = false;
     port::Completion<base::ByteView>::Callback on_results{{}};
     port::Completion<std::string*>::Callback on_chunk{{}};
     port::TaskGroup task;
@@ -101,8 +103,6 @@ class JobRunner {
   Slot* slot_ = nullptr;
   std::unique_ptr<JobCall> call_;
   base::Instant deadline_;
-  // The job's write may be applied, and the messages that go with it are not published yet.
-  bool may_owe_messages_ = false;
   std::unique_ptr<port::Timer> pace_;  // of a streamed reply
 };
 

@@ -245,7 +245,9 @@ TEST_F(ConversionOfALostShard, ANewControllerKeepsACancelledCopy) {
     ASSERT_EQ(say(survivor_, set_long_string(fmt::format("b{}", i), 300'001)), "OK");
   }
   ASSERT_THAT(change("alter", kSlowCopy + std::string(R"(,"replicas":3)")), HasSubstr(" 200 "));
+  ASSERT_TRUE(run_until([this] { return !show_lone().contains(R"("keys":0)"); }));
   const model::KeyspaceId copy = map().database(18)->succession.target;
+  ASSERT_NE(map().keyspace(copy), nullptr);
   machines_[lost_]->crash();
   ASSERT_TRUE(run_until([this] {
     return leader().has_value() && change("alter", R"("cancel":true)").contains(" 200 ");
@@ -264,6 +266,7 @@ TEST_F(ConversionInTheLastRelease, TheCancelledCopyCannotBeDropped) {
     ASSERT_EQ(say(survivor_, set_long_string(fmt::format("b{}", i), 300'001)), "OK");
   }
   ASSERT_THAT(change("alter", kSlowCopy + std::string(R"(,"replicas":3)")), HasSubstr(" 200 "));
+  ASSERT_TRUE(run_until([this] { return !show_lone().contains(R"("keys":0)"); }));
   const std::string copy = map().keyspace(map().database(18)->succession.target)->name;
   lose_and_cancel();
   EXPECT_THAT(post(*leader(), "keyspace/drop", R"({"name":")" + copy + R"("})"),
