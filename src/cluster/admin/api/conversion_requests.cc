@@ -234,13 +234,15 @@ base::Result<KeyspacePlan> plan_cancellation(const RequestContext& context,
     return plan_of_source(keyspace, keyspace);
   }
   KeyspaceRecord record = cluster::as_cancelled(keyspace);
-  // A new controller counts every node as alive at first, so only a known leader proves anything.
+  // A node counts as alive for seconds after its failure, and so does its last report.
+  const auto may_be_lost = [&](const placement::ShardInfo& shard) {
+    return shard.keyspace == keyspace.id &&
+           (shard.leader.is_none() || !context.parts().reports.is_connected(shard.leader));
+  };
   const bool may_be_only_copy =
       cluster::is_source(keyspace.phase) && !progress->is_replacement &&
       std::ranges::any_of(context.parts().controller.cluster_info_of(directory).shards,
-                          [&keyspace](const placement::ShardInfo& shard) {
-                            return shard.keyspace == keyspace.id && shard.leader.is_none();
-                          });
+                          may_be_lost);
   if (keyspace.phase == MigrationPhase::handing_back &&
       (!cluster::is_converting(keyspace) || may_be_only_copy)) {
     // The meta shard may serve already, or the copy may be complete. Only the next run can tell.
