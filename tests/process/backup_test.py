@@ -309,7 +309,7 @@ def check_broken_restore(folder, source, target):
             client.call("CLIENT", "UNPAUSE")
             note = client.call("OSTRAKA.BACKUP", "RESTORING").split()
             client.call("CLIENT", "PAUSE", 60_000, "WRITE")
-            return len(note) == 3 and int(note[2]) > 0  # the first note is just "starting"
+            return len(note) > 2 and int(note[2]) > 0  # the first note is just "starting"
         wait_until(is_held, "some keys are restored")
         tool.kill()
         tool.wait()

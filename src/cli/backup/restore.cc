@@ -127,8 +127,9 @@ class Restore {
       if (!is_used) {
         continue;
       }
-      // A marker precedes a database's first key, unless it has stopped at a rejected write.
-      if (!goes_on || (database > done_.first && !closure_.was_closed(database))) {
+      // A marker precedes a database's first key.
+      if (!goes_on || database > furthest_ ||
+          (database > done_.first && !closure_.was_closed(database))) {
         return base::fail(
             base::ErrorCode::already_exists,
             fmt::format("the cluster is not empty: database {} has keys{}", database,
@@ -263,25 +264,26 @@ class Restore {
     return open_part_at(files_, chain_, keyspace, timestamp);
   }
 
-  // The progress marker holds the restore's identity, a database, and the number of its keys that
-  // are written. All earlier databases are complete.
+  // Whether the progress marker is this restore's.
   bool read_note(std::string_view note) {
-    if (!note.starts_with(name_)) {
+    const std::optional<RestorePosition> position = position_in_marker(note);
+    if (!note.starts_with(name_) || !position.has_value()) {
       return false;
     }
-    note.remove_prefix(name_.size());
-    const std::size_t blank = note.find(' ');
-    done_ = {codec::parse_resp_unsigned(note.substr(0, blank)).value_or(0),
-             codec::parse_resp_unsigned(note.substr(blank + 1)).value_or(0)};
+    done_ = {position->database, position->keys};
+    furthest_ = position->furthest;
     return true;
   }
 
-  // The marker stops advancing after a rejected write, so that the next run retries that write.
+  // The position stops advancing after a rejected write, so that the next run retries that write.
   base::Status write_note(std::uint32_t database, std::uint64_t keys) {
     if (refusals_.count() == 0) {
-      OSTRAKA_TRY(client_.call(
-          {kBackupCommand, "RESTORING", fmt::format("{}{} {}", name_, database, keys)}));
+      noted_ = {database, keys};
     }
+    furthest_ = std::max<std::uint64_t>(furthest_, database);
+    OSTRAKA_TRY(
+        client_.call({kBackupCommand, "RESTORING",
+                      fmt::format("{}{} {} {}", name_, noted_.first, noted_.second, furthest_)}));
     return {};
   }
 
@@ -515,6 +517,8 @@ class Restore {
   std::string name_;
   // The position that an earlier run reached. If a database has no keys, it was emptied since then.
   Reached done_;
+  Reached noted_;  // in the marker that this run has written
+  std::uint64_t furthest_ = 0;
   std::string note_;  // as check_target() has found it
   std::set<std::uint32_t> with_keys_;
   std::set<std::string> finished_etcd_;  // the keyspaces that an earlier run has completed

@@ -10,6 +10,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <ranges>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -42,16 +43,6 @@ base::Status close_databases(BackupClient& client, const std::vector<std::uint32
   return {};
 }
 
-// The last database that the restore has begun to write.
-std::optional<std::uint64_t> database_in_marker(std::string_view note) {
-  const std::size_t blank = note.find(' ');
-  if (blank == std::string_view::npos) {
-    return std::nullopt;
-  }
-  note.remove_prefix(blank + 1);
-  return codec::parse_resp_unsigned(note.substr(0, note.find(' ')));
-}
-
 // The objects of the cluster's own chunk store are not from the backup, and may be in use.
 base::Status delete_all_but_objects(BackupClient& client, std::uint32_t database) {
   std::string cursor = "0";
@@ -78,16 +69,19 @@ base::Status discard_restore(BackupClient& client, bool keeps_keys) {
     fmt::print("there is no unfinished restore\n");
     return {};
   }
-  const std::optional<std::uint64_t> last =
-      keeps_keys ? std::nullopt : database_in_marker(note.text);
-  if (closed.empty() && last.has_value() && *last != kAfterAllDatabases) {
+  const std::optional<RestorePosition> last =
+      keeps_keys ? std::nullopt : position_in_marker(note.text);
+  const auto has_reached = [&last](std::uint32_t database) {
+    return last.has_value() && database <= last->furthest;
+  };
+  if (closed.empty() && last.has_value() && last->database != kAfterAllDatabases) {
     return base::fail(base::ErrorCode::unsupported,
                       "this restore has not closed its databases, so they may have keys of "
                       "clients: flush what it wrote, and add --keep-keys");
   }
   OSTRAKA_ASSIGN(const auto there, client.keyspaces(0));
   for (const model::KeyspaceRecord& keyspace : there) {
-    if (backup::is_leaderless(keyspace) && last.has_value() &&
+    if (backup::is_leaderless(keyspace) && has_reached(keyspace.database) &&
         std::ranges::binary_search(closed, keyspace.database)) {
       return base::fail(base::ErrorCode::unsupported,
                         fmt::format("'{0}' is leaderless, and cannot be flushed: run 'ostraka "
@@ -102,8 +96,7 @@ base::Status discard_restore(BackupClient& client, bool keeps_keys) {
                             [database](const model::KeyspaceRecord& each) {
                               return each.database == database && !is_etcd(each);
                             });
-    // Also beyond the marker, which stops at a rejected write.
-    if (!exists || !last.has_value()) {
+    if (!exists || !has_reached(database)) {
       continue;
     }
     if (std::ranges::binary_search(closed, chunk_store::kServesStoreKeys + database)) {
@@ -128,6 +121,18 @@ base::Status discard_restore(BackupClient& client, bool keeps_keys) {
 
 }  // namespace
 
+std::optional<RestorePosition> position_in_marker(std::string_view note) {
+  std::vector<std::uint64_t> numbers;
+  for (const auto word : note | std::views::split(' ') | std::views::drop(1)) {
+    numbers.push_back(codec::parse_resp_unsigned({word.begin(), word.end()}).value_or(0));
+  }
+  if (numbers.size() < 2) {
+    return std::nullopt;
+  }
+  return RestorePosition{
+      .database = numbers[0], .keys = numbers[1], .furthest = numbers[numbers.size() > 2 ? 2 : 0]};
+}
+
 base::Status RestoreClosure::read() {
   if (closed_.empty()) {
     OSTRAKA_ASSIGN(before_, closed_databases(client_));
@@ -140,7 +145,7 @@ bool RestoreClosure::was_closed(std::uint32_t database) const {
 }
 
 base::Status RestoreClosure::close(std::vector<std::uint32_t> databases, const std::string& note) {
-  if (before_.has_value() && database_in_marker(note).has_value() &&
+  if (before_.has_value() && position_in_marker(note).has_value() &&
       !std::ranges::includes(databases, *before_)) {
     return base::fail(base::ErrorCode::already_exists,
                       "a different restore has not finished: repeat its command, or run 'ostraka "

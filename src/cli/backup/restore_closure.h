@@ -11,12 +11,22 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 namespace ostraka::cli {
 
 // In a progress marker: all Redis databases are complete.
 inline constexpr std::uint32_t kAfterAllDatabases = UINT32_MAX;
+
+// What follows the restore's identity in a progress marker.
+struct RestorePosition {
+  std::uint64_t database = 0;  // all earlier databases are complete
+  std::uint64_t keys = 0;      // written to that database
+  std::uint64_t furthest = 0;  // no later database has keys of the restore
+};
+// None before the restore's first key.
+[[nodiscard]] std::optional<RestorePosition> position_in_marker(std::string_view note);
 
 // Before cluster version 7, it only writes the first progress marker.
 class RestoreClosure {
