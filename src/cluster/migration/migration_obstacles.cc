@@ -24,8 +24,8 @@ const placement::NodeInfo* member_with_id(const placement::ClusterInfo& cluster_
 }
 
 // The directory also lists read replicas, which are no part of a quorum.
-std::vector<model::NodeId> possible_voters(const model::ShardRecord& shard,
-                                           const placement::ClusterInfo& cluster_info) {
+std::vector<model::NodeId> nodes_that_may_vote(const model::ShardRecord& shard,
+                                               const placement::ClusterInfo& cluster_info) {
   const auto keyspace =
       std::ranges::find(cluster_info.keyspaces, shard.bounds.keyspace, &model::KeyspaceRecord::id);
   std::vector<model::NodeId> voters;
@@ -107,7 +107,7 @@ ShardOutage outage_of(const model::Directory& directory, const placement::Cluste
     if (!outage.unavailable.contains(shard.id)) {
       continue;
     }
-    const std::vector<model::NodeId> voters = possible_voters(shard, cluster_info);
+    const std::vector<model::NodeId> voters = nodes_that_may_vote(shard, cluster_info);
     const auto gone = std::ranges::count_if(voters, is_gone);
     if (shard.primary_config ? is_gone(shard.primary_config->primary) &&
                                    std::ranges::all_of(shard.primary_config->backups, is_gone)

@@ -39,6 +39,9 @@ namespace ostraka::cluster {
 [[nodiscard]] bool is_abandoned_target(const model::Directory& directory,
                                        const model::KeyspaceRecord& keyspace);
 
+// Succession::closed_at of such a target that is kept after its source was replaced.
+inline constexpr std::int64_t kNeverServed = -1;
+
 // Makes `keyspace` a hidden keyspace of the database that `owner` serves. Its name gets a character
 // that the name of no other keyspace has.
 [[nodiscard]] model::KeyspaceRecord hidden_for(const model::KeyspaceRecord& owner,

@@ -165,7 +165,9 @@ void keep_abandoned_target(model::Directory& directory, const KeyspaceRecord& re
                            cluster::DirectoryChange& change) {
   const KeyspaceRecord* const copy = cluster::record_with_id(directory, replaced.succession.target);
   if (copy != nullptr && copy->phase == MigrationPhase::filling) {
-    change.put(cluster::hidden_for(replaced, *copy, MigrationPhase::replaced));
+    KeyspaceRecord kept = cluster::hidden_for(replaced, *copy, MigrationPhase::replaced);
+    kept.succession.closed_at = cluster::kNeverServed;
+    change.put(kept);
   } else {
     cluster::release_target(directory, replaced, change);
   }
@@ -291,7 +293,8 @@ base::Result<KeyspacePlan> plan_replacement(const RequestContext& context,
   KeyspacePlan plan = plan_of_source(source, target);
   plan.after->name = source.name;
   plan.after->database = source.database;
-  if (cluster::is_abandoned_target(directory, *found)) {
+  if (cluster::is_abandoned_target(directory, *found) ||
+      found->succession.closed_at == cluster::kNeverServed) {
     plan.loss = fmt::format(
         "'{}' is an unfinished copy: it lacks keys and later writes, and a large value may be "
         "incomplete",

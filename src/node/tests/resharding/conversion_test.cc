@@ -240,6 +240,25 @@ TEST_F(ConversionOfALostShard, ACancelledCopyIsKeptAndCanReplaceIt) {
   EXPECT_TRUE(serves_key());
 }
 
+TEST_F(ConversionOfALostShard, ACancelledCopyStaysUnfinishedAfterAReplacement) {
+  for (int i = 0; i < 3; ++i) {
+    ASSERT_EQ(say(survivor_, set_long_string(fmt::format("b{}", i), 300'001)), "OK");
+  }
+  ASSERT_THAT(change("alter", kSlowCopy + std::string(R"(,"replicas":3)")), HasSubstr(" 200 "));
+  ASSERT_TRUE(run_until([this] { return !show_lone().contains(R"("keys":0)"); }));
+  const std::string copy = map().keyspace(map().database(18)->succession.target)->name;
+  create(R"("name":"restored","database":19)");
+  lose_and_cancel();
+  wait(Duration::seconds(31));
+  ASSERT_THAT(post(*leader(), "member/remove", R"({"name":")" + machines_[lost_]->name + R"("})"),
+              HasSubstr(" 200 "));
+  ASSERT_THAT(change("replace", R"("with":"restored")"), HasSubstr(" 200 "));
+  ASSERT_TRUE(
+      run_until([this] { return say(survivor_, "SET r 1") == "OK"; }, Duration::seconds(90)));
+  EXPECT_THAT(post(*leader(), "keyspace/replace", R"({"name":"lone","with":")" + copy + R"("})"),
+              AllOf(HasSubstr("is an unfinished copy"), HasSubstr("'confirm'")));
+}
+
 TEST_F(ConversionOfALostShard, ANewControllerKeepsACancelledCopy) {
   for (int i = 0; i < 3; ++i) {
     ASSERT_EQ(say(survivor_, set_long_string(fmt::format("b{}", i), 300'001)), "OK");
