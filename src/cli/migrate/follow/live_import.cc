@@ -95,6 +95,7 @@ class FollowedStreams {
       if (removed.has_value() || attempt == kAttemptsMax) {
         return removed;
       }
+      progress_.show("checking hash fields again: " + removed.error().to_string());
       std::this_thread::sleep_for(std::chrono::seconds(1));
     }
     progress_.end();
