@@ -56,6 +56,19 @@ std::optional<MemberNames> member_names_of(const codec::Operation& operation) {
   }
 }
 
+bool names_many_members(const codec::Operation& operation) {
+  constexpr std::size_t kItemsOfMany = 64;
+  if (!member_names_of(operation).has_value()) {
+    return false;
+  }
+  codec::ListReader items(operation.value);
+  std::size_t count = 0;
+  for (base::ByteView item; count < kItemsOfMany && items.next(item);) {
+    ++count;
+  }
+  return count == kItemsOfMany;
+}
+
 // The operation's `key` is not a stored key, or it reads others as well.
 bool reads_unnamed_keys(OpCode code) {
   switch (code) {
@@ -305,6 +318,12 @@ bool Prefetcher::scans_long_list(const Operation& operation) {
 
 // The operations of a batch share the overlay, so that each pop of a queue reaches further.
 bool Prefetcher::dry_run(const Operation& operation) {
+  // A dry run ends at its first miss, and the work at the end of that slice. The rest of the slice
+  // may not even cover the members that are in memory, so each fetch would bring only one more.
+  const bool reads_members_first = names_many_members(operation);
+  if (reads_members_first) {
+    read_members(operation);
+  }
   Overlay& overlay = overlay_.has_value() ? *overlay_ : overlay_.emplace(state_);
   Elements& elements = state_.buffer.elements;
   // A dry run saves no old versions and records no changes, so it would not read the old rows.
@@ -331,7 +350,9 @@ bool Prefetcher::dry_run(const Operation& operation) {
   }
   if (!status.has_value()) {
     overlay_.reset();  // it holds half of an operation
-    read_members(operation);
+    if (!reads_members_first) {
+      read_members(operation);
+    }
   }
   return status.has_value();
 }
