@@ -80,6 +80,7 @@ class SlowDiskTest : public LeaderlessWorldTest {
     wait(Duration::milliseconds(200));
     ASSERT_EQ(say(3, "GET cached"), "v");
     before_ = reads();
+    slowest_ = {};
     terms_ = terms();
   }
   void TearDown() override {
@@ -253,11 +254,17 @@ TEST_F(SlowDiskTest, KeyCounts) {
 }
 
 TEST_F(SlowDiskTest, ADumpEqualsThatOfCachedData) {
-  ASSERT_EQ(say(0, "SELECT 0"), "OK");
+  select(0);
+  for (const std::string name : {"o", "carts"}) {  // beside them, a dump is refused
+    ASSERT_THAT(post(*leader(), "keyspace/drop", R"({"name":")" + name + R"("})"),
+                HasSubstr(" 200 "));
+  }
   write_cold_keys();
   for (int first = 0; first < 2400; first += 200) {  // more than one step of the dump
     ASSERT_EQ(say(0, large_hash("large", first)), "200");
   }
+  wait(Duration::seconds(5));  // the replicas of those keyspaces are removed
+  ASSERT_THAT(pipeline(3, {"SET cached v", "GET cached"}), ElementsAre("OK", "v"));
   const auto dump = [this] {
     const std::size_t client = connect(0);
     EXPECT_EQ(say(client, "REPLCONF capa eof rdb-only 1"), "OK");
