@@ -12,7 +12,10 @@
 #include "cluster/migration/migration_manager.h"
 #include "cluster/version_check.h"
 #include "codec/cluster/position.h"
+#include "codec/command/operation.h"
+#include "codec/command/result_value.h"
 #include "model/replication_descriptor.h"
+#include "routing/router/shard_client.h"
 
 #include <fmt/format.h>
 
@@ -20,6 +23,7 @@
 #include <charconv>
 #include <functional>
 #include <utility>
+#include <vector>
 
 namespace ostraka::admin {
 namespace {
@@ -41,6 +45,94 @@ std::string position_among_slots(const nlohmann::ordered_json& at,
 }
 
 using Json = nlohmann::ordered_json;
+
+bool is_inside(const model::ShardBounds& bounds, const std::string& position) {
+  return position > bounds.lower && bounds.holds(position);
+}
+
+std::uint32_t slot_at(base::ByteView position, std::uint32_t otherwise) {
+  return position.size() < codec::kSlotBytes
+             ? otherwise
+             : (static_cast<std::uint32_t>(static_cast<unsigned char>(position[0])) << 8U) |
+                   static_cast<unsigned char>(position[1]);
+}
+
+// The positions of evenly spaced keys of the shard, in order. The leader samples the keys of a
+// large shard by itself, so this reads only for a short time.
+port::Task<base::Result<std::vector<std::string>>> spaced_keys(RequestContext* context,
+                                                               model::ShardBounds bounds) {
+  constexpr std::size_t kKeptMax = 256;
+  constexpr std::int64_t kKeysPerPage = 1000;
+  const router::ShardClient client(context->parts().router);
+  const base::Instant deadline = context->parts().executor.now() + base::Duration::seconds(2);
+  std::vector<std::string> kept;
+  std::size_t seen = 0;
+  std::size_t stride = 1;
+  for (std::string from = bounds.lower; context->parts().executor.now() < deadline;) {
+    const codec::Operation scan{.code = codec::OpCode::scan,
+                                .keyspace = bounds.keyspace,
+                                .number = kKeysPerPage,
+                                .key = from,
+                                .key2 = bounds.upper};
+    const router::ShardClient::Results page = co_await client.call(scan, deadline);
+    codec::ResultReader reader(page.has_value() ? base::ByteView(*page) : base::ByteView());
+    codec::ResultValue next;
+    codec::ResultValue item;
+    if (!reader.take(item) || !reader.take(next) || !reader.take(item)) {
+      break;
+    }
+    while (reader.take(item)) {
+      if (seen++ % stride == 0) {
+        codec::append_position(kept.emplace_back(), bounds.partition, item.bytes);
+      }
+      if (kept.size() == kKeptMax) {
+        for (std::size_t i = 1; i < kKeptMax / 2; ++i) {
+          kept[i] = std::move(kept[2 * i]);
+        }
+        kept.resize(kKeptMax / 2);
+        stride *= 2;
+      }
+    }
+    from = next.bytes;
+    if (next.kind == codec::ValueKind::nil || !bounds.holds(from)) {
+      co_return kept;
+    }
+  }
+  co_return base::fail(base::ErrorCode::busy,
+                       "the middle of the shard is not known yet: try again in half a minute, or "
+                       "name the first key of the new shard");
+}
+
+// The position that halves the load, or else the slots, or else the keys.
+port::Task<base::Result<std::string>> middle_of(RequestContext* context, model::ShardRecord shard) {
+  const model::ShardBounds& bounds = shard.bounds;
+  const auto& reports = context->parts().reports.heard();
+  if (const auto heard = reports.find(shard.id);
+      heard != reports.end() && is_inside(bounds, heard->second.report.split_at)) {
+    co_return heard->second.report.split_at;
+  }
+  if (bounds.partition == model::Partition::slots) {
+    std::string position =
+        codec::slot_begin((slot_at(bounds.lower, 0) + slot_at(bounds.upper, codec::kSlots)) / 2);
+    if (is_inside(bounds, position)) {
+      co_return position;
+    }
+  }
+  OSTRAKA_CO_ASSIGN(const std::vector<std::string> keys, co_await spaced_keys(context, bounds));
+  for (std::size_t i = keys.size() / 2; i < keys.size(); ++i) {
+    const base::ByteView cut = codec::split_point_before(bounds.partition, keys[i]);
+    if (cut > keys.front()) {
+      co_return std::string(cut);
+    }
+    if (bounds.splits_tags && i > 0) {
+      co_return keys[i];
+    }
+  }
+  co_return base::fail(base::ErrorCode::invalid_argument,
+                       fmt::format("shard {} has no two keys that a split could separate: name the "
+                                   "first key of the new shard",
+                                   shard.id.value()));
+}
 
 base::Status check_can_split(const model::Directory& directory, const model::ShardRecord& shard) {
   if (shard.primary_config) {
@@ -140,10 +232,9 @@ Reply list_shards(const RequestContext& context, const model::Directory& directo
   return cluster::to_text(Json{{"shards", std::move(list)}});
 }
 
-// {"shard":ID, "at":KEY or slot}. Without "at", splits where the load is halved.
+// {"shard":ID, "at":KEY or slot}. Without "at", splits in the middle.
 port::Task<Reply> split_shard(RequestContext* context, std::string body,
                               cluster::ReadDirectory now) {
-  const RequestContext::Parts& parts = context->parts();
   const Json json = Json::parse(body, nullptr, /*allow_exceptions=*/false);
   const auto id = json.is_object() ? json.find("shard") : json.end();
   if (!json.is_object() || id == json.end() || !id->is_number_unsigned()) {
@@ -159,14 +250,13 @@ port::Task<Reply> split_shard(RequestContext* context, std::string body,
   OSTRAKA_CO_TRY(check_can_split(now.directory, *parent));
   std::string position;
   if (const auto at = json.find("at"); at == json.end()) {
-    const auto heard = parts.reports.heard().find(parent->id);
-    position = heard == parts.reports.heard().end() ? "" : heard->second.report.split_at;
+    OSTRAKA_CO_ASSIGN(position, co_await middle_of(context, *parent));
   } else if (parent->bounds.partition == model::Partition::slots) {
     position = position_among_slots(*at, parent->bounds);
   } else if (parent->bounds.partition == model::Partition::range) {
     position = cluster::key_from_json(*at).value_or("");
   }
-  if (position <= parent->bounds.lower || !parent->bounds.holds(position)) {
+  if (!is_inside(parent->bounds, position)) {
     co_return base::fail(
         base::ErrorCode::invalid_argument,
         fmt::format("'at' must be the split point: a {} inside {}",

@@ -175,7 +175,7 @@ TEST_F(PlacementTest, WhereTheOnlyFreeNodeIsFullThatIsSaid) {
 TEST_F(PlacementTest, ASplitWithoutAPlaceHalvesTheLoad) {
   start_cluster();
   create(R"("name":"o","database":17,"partition":"range","replicas":1,"split_ops":0)");
-  EXPECT_THAT(post(0, "shard/split", R"({"shard":2})"), HasSubstr("'at' must be the split point"));
+  EXPECT_THAT(post(0, "shard/split", R"({"shard":2})"), HasSubstr("has no two keys"));
   const std::size_t replica_node = who_leads();
   for (int i = 0; i < 4'500; ++i) {  // every 64th is sampled
     ASSERT_TRUE(add(replica_node, 17, i % 9 < 4 ? "a" : i % 9 < 7 ? "m" : "z", 1).has_value());
