@@ -122,13 +122,38 @@ class HealthCheck {
     }
   }
 
+  // Only the meta shard could let such a primary continue alone.
+  [[nodiscard]] bool has_lost_all_backups(const model::ShardRecord& shard) const {
+    return shard.primary_config && !shard.primary_config->backups.empty() &&
+           !model::has_mode(shard.primary_config->rules, model::BackupMode::performance) &&
+           std::ranges::none_of(shard.primary_config->backups,
+                                [this](model::NodeId node) { return is_up(node); });
+  }
+
+  // Shards and rings do not need the meta shard.
+  [[nodiscard]] bool serves_a_keyspace() const {
+    const placement::ClusterInfo cluster_info = parts_.control_plane->local_cluster_info();
+    for (const auto& [shard, condition] : placement::conditions_of(cluster_info)) {
+      const model::KeyspaceRecord* const keyspace = map().keyspace(shard->keyspace);
+      const model::ShardRecord* const record = map().shard(shard->id);
+      if (!condition.lacks_leader && keyspace != nullptr && !is_hidden(*keyspace) &&
+          record != nullptr && !has_lost_all_backups(*record)) {
+        return true;
+      }
+    }
+    // A client may ask for a single replica of a ring.
+    return !parts_.agent->leaderless().status().keyspaces.empty();
+  }
+
   void check_members() {
     const model::Configuration& members = node_.members();
     if (facts_.leader_name.empty()) {
       const Wait wait = awaited_members(members, node_.identity.node, facts_.peers);
-      add(wait.majority_missing ? "no_quorum" : "no_leader", "", "{}: {}.",
+      add(wait.majority_missing ? "no_quorum" : "no_leader", "", "{}{}: {}.",
           wait.majority_missing ? "The cluster has lost its quorum"
                                 : "The meta shard has no leader",
+          wait.majority_missing && !serves_a_keyspace() ? ", and nothing can be read or written"
+                                                        : "",
           wait.text);
     }
     for (const admin::PeerLink& link : parts_.monitor->links()) {

@@ -147,7 +147,7 @@ void NodeMonitor::sample() {
   for (const std::unique_ptr<FrontEnd>& front_end : node_.parts.front_ends) {
     front_end->add_facts(facts);
   }
-  admin::UsageHistory::Levels levels{.disk_bytes = node_.parts.engine->stats().disk_bytes};
+  admin::UsageHistory::Levels levels{.disk_bytes = node_.parts.store->disk_use().used};
   for (const auto& [database, cache] : facts.caches) {
     levels.evicted_keys += cache.evicted_keys;
   }

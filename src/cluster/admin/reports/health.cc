@@ -34,7 +34,8 @@ constexpr auto kKinds = std::to_array<FindingKind>({
     {"store_unavailable", critical,
      "Reads of uncached keys fail with STOREDOWN, and later writes too.",
      "Repair the object store, or the nodes' access to it.", "ostraka store list"},
-    {"keyspace_unavailable", critical, "Reads and writes of some keys fail.",
+    {"keyspace_unavailable", critical,
+     "Reads and writes fail for every key of the affected shards or ring.",
      "Restart the missing nodes. Only if they are lost for good, see 'ostraka shard recover "
      "--dry-run'.",
      "ostraka keyspace show {}"},

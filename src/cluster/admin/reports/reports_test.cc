@@ -88,5 +88,21 @@ TEST_F(History, AKeyspaceThatStartsAgainHasNoNegativeRate) {
   EXPECT_EQ(merge_usage(from_two_nodes(history_.recent_usage()))["keyspaces"][0]["commands"], 20);
 }
 
+TEST_F(History, NoPercentileExceedsTheSlowestCommand) {
+  gateway::Usage& usage = totals_["k0"].usage;
+  for (const std::uint64_t microseconds : {100U, 100U, 100U, 70'000U}) {
+    usage.latency.record(1000 * microseconds, 1);
+    usage.latency_ns += 1000 * microseconds;
+  }
+  serve(2, 2, 1);
+  for (const Json& row :
+       {merge_usage(from_two_nodes(history_.recent_usage()))["keyspaces"].at(0),
+        merge_history(from_two_nodes(history_.history("10m")))["samples"].at(0)}) {
+    EXPECT_LE(number_in(row, "p99_ms"), 70);
+    EXPECT_GT(number_in(row, "p99_ms"), 69.8);
+    EXPECT_NEAR(number_in(row, "p50_ms"), 0.1, 0.02);
+  }
+}
+
 }  // namespace
 }  // namespace ostraka::admin

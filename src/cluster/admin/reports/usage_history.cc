@@ -61,6 +61,21 @@ Usage usage_since(Usage now, const Usage& before) {
 
 double rounded(double value) { return std::round(value * 1000) / 1000; }
 
+// Interpolation within the highest bucket can exceed every recorded time. The slowest command took
+// at least the mean of that bucket, for which the total time gives a lower bound.
+double percentile_ms(const LatencyBuckets& latency, double total_ns, double fraction) {
+  double slowest_ns = 0;
+  double rest_ns = total_ns;
+  for (std::size_t i = 0; i < LatencyBuckets::kCount; ++i) {
+    if (const auto count = static_cast<double>(latency.counts[i]); count > 0) {
+      const auto lower_ns = static_cast<double>(i == 0 ? 0 : LatencyBuckets::upper_ns(i - 1));
+      slowest_ns = std::max(lower_ns, rest_ns / count);
+      rest_ns -= count * static_cast<double>(LatencyBuckets::upper_ns(i));
+    }
+  }
+  return rounded(std::min(latency.quantile_ms(fraction), slowest_ns / 1e6));
+}
+
 double rate_of(std::uint64_t count, double seconds) {
   return seconds > 0 ? rounded(static_cast<double>(count) / seconds) : 0;
 }
@@ -183,7 +198,8 @@ Json UsageHistory::recent_usage() const {
     rows.push_back({{"name", name},
                     {"rates", rates_of(used, seconds)},
                     {"codes", std::move(codes)},
-                    {"latency", used.usage.latency.counts}});
+                    {"latency", used.usage.latency.counts},
+                    {"latency_ns", used.usage.latency_ns}});
   }
   return {{"keyspaces", std::move(rows)}};
 }
@@ -203,10 +219,11 @@ Json UsageHistory::history(std::string_view span) const {
     for (const auto& [name, commands] : sample.commands) {
       keyspaces[name] = rate_of(commands, sample.seconds);
     }
+    const auto total_ns = static_cast<double>(sample.all.usage.latency_ns);
     rows.push_back({{"at_ms", sample.at_ms},
                     {"rates", std::move(rates)},
-                    {"p50_ms", rounded(sample.all.usage.latency.quantile_ms(0.5))},
-                    {"p99_ms", rounded(sample.all.usage.latency.quantile_ms(0.99))},
+                    {"p50_ms", percentile_ms(sample.all.usage.latency, total_ns, 0.5)},
+                    {"p99_ms", percentile_ms(sample.all.usage.latency, total_ns, 0.99)},
                     {"keyspaces", std::move(keyspaces)}});
   }
   return {{"step_ms", named->step_ms}, {"samples", std::move(rows)}};
@@ -217,6 +234,7 @@ Json merge_usage(std::span<const NodeReply> replies) {
     Json rates;
     Json codes;
     LatencyBuckets latency;
+    double latency_ns = 0;
   };
   std::map<std::string, Sum> sums;
   for (const NodeReply& reply : replies) {
@@ -224,6 +242,7 @@ Json merge_usage(std::span<const NodeReply> replies) {
       Sum& sum = sums[text_in(row, "name")];
       add_numbers(field_in(row, "rates"), sum.rates);
       add_numbers(field_in(row, "codes"), sum.codes);
+      sum.latency_ns += number_in(row, "latency_ns");
       const Json& counts = list_in(row, "latency");
       for (std::size_t i = 0; i < std::min(counts.size(), LatencyBuckets::kCount); ++i) {
         sum.latency.counts[i] +=
@@ -235,8 +254,8 @@ Json merge_usage(std::span<const NodeReply> replies) {
   for (const auto& [name, sum] : sums) {
     Json& row = rows.emplace_back(sum.rates);
     row["name"] = name;
-    row["p50_ms"] = rounded(sum.latency.quantile_ms(0.5));
-    row["p99_ms"] = rounded(sum.latency.quantile_ms(0.99));
+    row["p50_ms"] = percentile_ms(sum.latency, sum.latency_ns, 0.5);
+    row["p99_ms"] = percentile_ms(sum.latency, sum.latency_ns, 0.99);
     row["error_codes"] = sum.codes;
   }
   return {{"keyspaces", sorted_by("cpu_percent", std::move(rows))},
