@@ -3,16 +3,22 @@
 #include "cluster/admin/views/keyspace_view.h"
 #include "cluster/admin/views/replication_guarantees.h"
 #include "cluster/directory/key_text.h"
+#include "cluster/directory/keyspace_definition.h"
 #include "cluster/json_text.h"
+#include "cluster/migration/migration_records.h"
 #include "codec/command/cache_text.h"
 #include "model/cache_lookup.h"
+#include "model/replication_names.h"
 
+#include <fmt/format.h>
+#include <fmt/ranges.h>
 #include <nlohmann/json.hpp>
 
 #include <algorithm>
 #include <cstdint>
 #include <map>
 #include <utility>
+#include <vector>
 
 namespace ostraka::web_console {
 namespace {
@@ -87,13 +93,52 @@ Json size_limits_json(const model::Directory& directory) {
 
 }  // namespace
 
+std::string conversion_text(const model::KeyspaceRecord& from, const model::KeyspaceRecord& to) {
+  std::vector<std::string> changes;
+  if (from.replication.kind != to.replication.kind) {
+    changes.emplace_back(model::name_of(to.replication.kind));
+  } else if (from.engine != to.engine) {
+    changes.push_back(admin::definition_of(to).value("engine", "the cluster's engine"));
+  }
+  if (from.partition != to.partition) {
+    changes.emplace_back(cluster::text_of(to.partition));
+  }
+  if (from.store != to.store) {
+    changes.emplace_back(to.store.empty() ? "local storage" : "shared storage");
+  }
+  return changes.empty() ? "new shards" : fmt::format("{}", fmt::join(changes, ", "));
+}
+
+std::string conversion_text(const model::Directory& directory,
+                            const model::KeyspaceRecord& keyspace) {
+  if (!cluster::is_converting(keyspace)) {
+    return cluster::is_source(keyspace.phase) ? kUnshardedText
+                                              : cluster::text_of(keyspace.partition);
+  }
+  const model::KeyspaceRecord* const target =
+      cluster::record_with_id(directory, keyspace.succession.target);
+  if (target == nullptr) {
+    return "new shards";
+  }
+  return lineage_of(*target) == lineage_of(keyspace) ? conversion_text(keyspace, *target)
+                                                     : "its replacement";
+}
+
 std::string directory_json(const LocalView& view) {
   std::map<model::KeyspaceId, KeyspaceTotals> totals = totals_of(view);
   Json keyspaces = Json::array();
   for (const model::KeyspaceRecord& keyspace : view.directory.keyspaces) {
-    if (!is_hidden(keyspace)) {
-      keyspaces.push_back(keyspace_json(keyspace, totals[keyspace.id], view.members));
+    if (is_hidden(keyspace)) {
+      continue;
     }
+    Json row = keyspace_json(keyspace, totals[keyspace.id], view.members);
+    if (is_migrating(keyspace) && !cluster::is_cancelled(keyspace)) {
+      row["move"]["target"] = conversion_text(view.directory, keyspace);
+      if (cluster::is_converting(keyspace)) {
+        row["move"]["target_bytes"] = totals[keyspace.succession.target].bytes;
+      }
+    }
+    keyspaces.push_back(std::move(row));
   }
   Json nodes = Json::array();
   for (const model::NodeRecord& node : view.directory.nodes) {

@@ -14,6 +14,7 @@
 namespace ostraka::web_console {
 
 inline constexpr std::size_t kListedShardsMax = 20'000;
+inline constexpr const char* kUnshardedText = "an unsharded database";
 
 struct LocalView {
   const model::Directory& directory;
@@ -21,6 +22,13 @@ struct LocalView {
   NameOfNode name_of;
   std::size_t members = 0;
 };
+
+// What a conversion changes, such as "chain" or "range, shared storage".
+[[nodiscard]] std::string conversion_text(const model::KeyspaceRecord& from,
+                                          const model::KeyspaceRecord& to);
+// The same for the running migration of a keyspace that is not hidden.
+[[nodiscard]] std::string conversion_text(const model::Directory& directory,
+                                          const model::KeyspaceRecord& keyspace);
 
 // The keyspaces with their totals and guarantees, and the nodes with their labels.
 [[nodiscard]] std::string directory_json(const LocalView& view);

@@ -1,11 +1,36 @@
 #include "cluster/web_console/events.h"
 
+#include "cluster/migration/migration_records.h"
+#include "cluster/web_console/directory_views.h"
+
 #include <fmt/format.h>
 
 #include <algorithm>
 #include <utility>
 
 namespace ostraka::web_console {
+namespace {
+
+constexpr const char* kCancelled = "stays as it was, because its change was cancelled";
+
+using Records = std::map<model::KeyspaceId, model::KeyspaceRecord>;
+
+// Null unless clients can select the keyspace.
+const model::KeyspaceRecord* served(const Records& records, model::KeyspaceId id) {
+  const auto found = records.find(id);
+  return found == records.end() || is_hidden(found->second) ? nullptr : &found->second;
+}
+
+// The record that serves the same database as `keyspace`, or null.
+const model::KeyspaceRecord* same_database(const Records& records,
+                                           const model::KeyspaceRecord& keyspace) {
+  const auto found = std::ranges::find_if(records, [&keyspace](const auto& each) {
+    return !is_hidden(each.second) && origin_of(each.second) == origin_of(keyspace);
+  });
+  return found == records.end() ? nullptr : &found->second;
+}
+
+}  // namespace
 
 void EventLog::add(Event event) {
   if (events_.size() == kEventsMax) {
@@ -44,7 +69,7 @@ void EventLog::observe(base::WallTime now, const Membership& members) {
 EventLog::Layout EventLog::layout_of(const model::Directory& directory) {
   Layout layout;
   for (const model::KeyspaceRecord& keyspace : directory.keyspaces) {
-    layout.keyspaces[keyspace.id] = keyspace.name;
+    layout.keyspaces[keyspace.id] = keyspace;
   }
   for (const model::ShardRecord& shard : directory.shards) {
     if (!shard.expected && !shard.merged) {
@@ -59,14 +84,50 @@ EventLog::Layout EventLog::layout_of(const model::Directory& directory) {
   return layout;
 }
 
-// The shards of a created or dropped keyspace are left out, because the keyspace has an event.
+// What became of a keyspace that clients can no longer select.
+std::string EventLog::end_of(const model::KeyspaceRecord& old, const Layout& after) {
+  if (const model::KeyspaceRecord* const next = same_database(after.keyspaces, old)) {
+    return lineage_of(*next) == lineage_of(old) ? "was converted to " + conversion_text(old, *next)
+                                                : "was replaced";
+  }
+  const auto hidden = after.keyspaces.find(old.id);
+  if (hidden != after.keyspaces.end() && database_of(hidden->second) != old.database) {
+    return "is replacing another keyspace";
+  }
+  if (hidden != after.keyspaces.end() ||
+      (cluster::is_source(old.phase) && !cluster::is_converting(old))) {
+    return std::string("was converted to ") + kUnshardedText;
+  }
+  return is_migrating(old) && !cluster::is_source(old.phase) ? kCancelled : "was dropped";
+}
+
+// What is new about a keyspace that clients can select. Empty if nothing is.
+std::string EventLog::change_of(const model::KeyspaceRecord& keyspace, const Layout& before,
+                                const model::Directory& directory) {
+  const model::KeyspaceRecord* const old = served(before.keyspaces, keyspace.id);
+  const bool was_migrating = old != nullptr && is_migrating(*old);
+  if (is_migrating(keyspace)) {
+    return was_migrating ? "" : "is being converted to " + conversion_text(directory, keyspace);
+  }
+  if (was_migrating) {
+    // A source that serves again has not switched. Any other was filled from the meta shard.
+    return cluster::is_source(old->phase)
+               ? kCancelled
+               : "was converted to " + conversion_text(directory, keyspace);
+  }
+  const bool is_new = !before.keyspaces.contains(keyspace.id) &&
+                      same_database(before.keyspaces, keyspace) == nullptr;
+  return is_new ? "was created" : "";
+}
+
+// The shards of a created, converted or dropped keyspace are left out, because it has an event.
 std::vector<std::string> EventLog::shard_changes(const Layout& before, const Layout& after,
                                                  const NameOfNode& name_of) {
   std::vector<std::string> texts;
   const auto note = [&](model::ShardId id, const Shard& shard, const std::string& what) {
-    if (before.keyspaces.contains(shard.keyspace) && after.keyspaces.contains(shard.keyspace)) {
-      texts.push_back(
-          fmt::format("Shard {} of {} {}", id.value(), after.keyspaces.at(shard.keyspace), what));
+    const model::KeyspaceRecord* const keyspace = served(after.keyspaces, shard.keyspace);
+    if (keyspace != nullptr && served(before.keyspaces, shard.keyspace) != nullptr) {
+      texts.push_back(fmt::format("Shard {} of {} {}", id.value(), keyspace->name, what));
     }
   };
   const auto note_missing = [&](model::ShardId id, const Shard& from, const Shard& in,
@@ -97,14 +158,18 @@ void EventLog::observe(base::WallTime now, const model::Directory& directory,
                        const NameOfNode& name_of) {
   Layout after = layout_of(directory);
   const Layout& before = layout_.has_value() ? *layout_ : after;
-  for (const auto& [id, name] : before.keyspaces) {
-    if (!after.keyspaces.contains(id)) {
-      add({now, "keyspace", fmt::format("Keyspace {} was dropped", name)});
+  for (const auto& [id, old] : before.keyspaces) {
+    if (!is_hidden(old) && served(after.keyspaces, id) == nullptr) {
+      add({now, "keyspace", fmt::format("Keyspace {} {}", old.name, end_of(old, after))});
+    } else if (old.phase == model::MigrationPhase::replaced && !after.keyspaces.contains(id)) {
+      add({now, "keyspace",
+           fmt::format("The replaced data of {} was dropped", as_served(old).name)});
     }
   }
-  for (const auto& [id, name] : after.keyspaces) {
-    if (!before.keyspaces.contains(id)) {
-      add({now, "keyspace", fmt::format("Keyspace {} was created", name)});
+  for (const auto& [id, keyspace] : after.keyspaces) {
+    if (const std::string text = is_hidden(keyspace) ? "" : change_of(keyspace, before, directory);
+        !text.empty()) {
+      add({now, "keyspace", fmt::format("Keyspace {} {}", keyspace.name, text)});
     }
   }
   for (const model::NodeRecord& node : directory.nodes) {

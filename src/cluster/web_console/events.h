@@ -1,7 +1,7 @@
 // The console's event timeline: the changes of the cluster that this node has seen since it
 // started. Events come from comparing successive states, so a short-lived state may be missed.
 //
-// Threads: one reactor. Memory: kEventsMax events, and the replica lists of all shards.
+// Threads: one reactor. Memory: kEventsMax events, the keyspaces, and the shards' replicas.
 #pragma once
 
 #include "base/time.h"
@@ -52,12 +52,16 @@ class EventLog {
     std::vector<model::ReplicaNode> replicas;
   };
   struct Layout {
-    std::map<model::KeyspaceId, std::string> keyspaces;
+    std::map<model::KeyspaceId, model::KeyspaceRecord> keyspaces;
     std::map<model::ShardId, Shard> shards;
     std::set<model::NodeId> draining;
   };
 
   [[nodiscard]] static Layout layout_of(const model::Directory& directory);
+  [[nodiscard]] static std::string end_of(const model::KeyspaceRecord& old, const Layout& after);
+  [[nodiscard]] static std::string change_of(const model::KeyspaceRecord& keyspace,
+                                             const Layout& before,
+                                             const model::Directory& directory);
   [[nodiscard]] static std::vector<std::string> shard_changes(const Layout& before,
                                                               const Layout& after,
                                                               const NameOfNode& name_of);

@@ -152,5 +152,69 @@ TEST(EventLog, ReportsChangesAndStaysBounded) {
   EXPECT_EQ(log.events().size(), 500U);
 }
 
+class KeyspaceEvents : public ::testing::Test {
+ protected:
+  using Texts = std::vector<std::string>;
+
+  Texts after(std::vector<model::KeyspaceRecord> keyspaces) {
+    model::Directory directory;
+    directory.keyspaces = std::move(keyspaces);
+    const std::size_t known = log_.events().size();
+    log_.observe({}, directory, [](model::NodeId) { return std::string("n1"); });
+    Texts texts;
+    for (std::size_t i = known; i < log_.events().size(); ++i) {
+      texts.push_back(log_.events()[i].text);
+    }
+    return texts;
+  }
+  static model::KeyspaceRecord shop(std::uint32_t id, model::MigrationPhase phase) {
+    model::KeyspaceRecord record;
+    record.id = model::KeyspaceId(id);
+    record.name = "shop";
+    record.database = 3;
+    record.phase = phase;
+    record.succession.origin = record.succession.lineage = model::KeyspaceId(100);
+    return record;
+  }
+  static model::KeyspaceRecord hidden(model::KeyspaceRecord record) {
+    record.name += "~" + std::to_string(record.id.value());
+    record.database |= model::kHiddenDatabase;
+    return record;
+  }
+
+  EventLog log_;
+};
+
+TEST_F(KeyspaceEvents, AConversionIsNeitherACreationNorADrop) {
+  using enum model::MigrationPhase;
+  model::KeyspaceRecord source = shop(100, emptying);
+  source.succession.target = model::KeyspaceId(101);
+  model::KeyspaceRecord chain = shop(101, filling);
+  chain.replication.kind = model::ReplicationKind::chain;
+  after({shop(100, serving)});
+  EXPECT_EQ(after({source, hidden(chain)}), Texts{"Keyspace shop is being converted to chain"});
+  EXPECT_EQ(after({shop(100, serving)}),
+            Texts{"Keyspace shop stays as it was, because its change was cancelled"});
+  chain.phase = serving;
+  EXPECT_EQ(after({hidden(shop(100, retired)), chain}),
+            Texts{"Keyspace shop was converted to chain"});
+  EXPECT_EQ(after({chain}), Texts{});
+
+  model::KeyspaceRecord other = shop(102, serving);
+  other.succession.lineage = model::KeyspaceId(103);
+  EXPECT_EQ(after({hidden(shop(101, replaced)), other}), Texts{"Keyspace shop was replaced"});
+  EXPECT_EQ(after({other}), Texts{"The replaced data of shop was dropped"});
+  EXPECT_EQ(after({}), Texts{"Keyspace shop was dropped"});
+}
+
+TEST_F(KeyspaceEvents, ShardingAndUnshardingAreConversions) {
+  using enum model::MigrationPhase;
+  after({});
+  EXPECT_EQ(after({shop(100, filling)}), Texts{"Keyspace shop is being converted to range"});
+  EXPECT_EQ(after({shop(100, serving)}), Texts{"Keyspace shop was converted to range"});
+  EXPECT_EQ(after({hidden(shop(100, retired))}),
+            Texts{"Keyspace shop was converted to an unsharded database"});
+}
+
 }  // namespace
 }  // namespace ostraka::web_console
