@@ -5,7 +5,8 @@ import {readFileSync, writeFileSync} from "node:fs";
 import {join} from "node:path";
 import {
   ostraka, playUntilAMessageFlies, pointIn, toNextRun, verdictOf, World} from "./harness.mjs";
-import {passAndFailDiffer, shardsOpenAtTheSplit, verdictsAreComplete} from "./display_pages.mjs";
+import {mistakesKeepTheRun, passAndFailDiffer, shardsOpenAtTheSplit,
+  verdictsAreComplete} from "./display_pages.mjs";
 import {letFall, showsViolation, simulate} from "./simulated.mjs";
 import {foldsOpenAndClose, logsAreCells, opensWhereDecided, siteWorksUnderAPath,
   startShowsEachProtocol} from "./story_pages.mjs";
@@ -251,6 +252,10 @@ const tests = {
     }
     // The browser logs each status 400 response; any other message is an error.
     world.complaints = world.complaints.filter((text) => !text.includes("status of 400"));
+  },
+
+  async mistakes(world) {
+    await mistakesKeepTheRun(world);
   },
 
   async file(world) {

@@ -71,3 +71,32 @@ export async function shardsOpenAtTheSplit(world) {
   await payment.locator(".state-line", {hasText: "b ≤ keys < c, intent on bob"}).first().waitFor();
   await assertHeadsReadable(payment);
 }
+
+export async function mistakesKeepTheRun(world) {
+  const page = await world.run("protocol=shards&utm_source=x&do=crash+n4+at+4000ms");
+  const verdict = page.locator('[data-property="whole"]');
+  await verdict.getByText(/^shard 3 .* not 3 voters$/).waitFor();
+  assert.doesNotMatch(await verdict.innerText(), /applied/);
+  await verdict.getByText("Details").click();
+  assert.match(await verdict.innerText(), /applied/);
+
+  const box = page.locator("#changes input");
+  await box.fill("restrat <i>n4 at 4500ms");
+  await box.press("Enter");
+  await page.locator("#changes").getByRole("alert").getByText("restrat <i>n4").waitFor();
+  assert.equal(await box.inputValue(), "restrat <i>n4 at 4500ms");
+  assert.equal(new URL(page.url()).searchParams.get("do"), "crash n4 at 4000ms");
+  await box.fill("restart n4 at 4500ms");
+  await box.press("Enter");
+  await page.getByRole("button", {name: "Remove: restart n4 at 4500ms"}).waitFor();
+
+  // With two acceptors, the change names a process that does not exist.
+  const other = await world.run("protocol=basic_paxos&scenario=one_proposer&do=crash+a3+at+5ms");
+  await other.locator("#parameters").click();
+  await other.locator("#parameter-acceptors").fill("2");
+  await other.locator("#dialog").getByRole("button", {name: "Run"}).click();
+  await other.locator("#dialog").getByRole("alert").getByText("a3").waitFor();
+  assert.ok(await other.locator("svg.dg").isVisible());
+  // The browser logs each status 400 response.
+  world.complaints = world.complaints.filter((text) => !text.includes("status of 400"));
+}

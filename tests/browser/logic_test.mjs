@@ -67,6 +67,13 @@ test("a link holds the whole run and comes back", () => {
   assert.deepEqual(parseLink(""), {request: null, time: null, tour: null});
 });
 
+test("a link ignores the keys that others add to it", () => {
+  for (const added of ["utm_source=x", "fbclid=%zz", "ref=a&ref=b", "s=20", "feed=rss", "%"]) {
+    assert.deepEqual(parseLink(`?protocol=a&${added}&seed=2`), parseLink("?protocol=a&seed=2"));
+    assert.deepEqual(parseLink(`?${added}`), parseLink(""));
+  }
+});
+
 test("a wrong link is said to be wrong", () => {
   const cases = [["?protocol=a&protocol=b", /twice/], ["?protocl=a", /'protocl'/],
     ["?protocol=a&seed=x", /seed is 'x'/], ["?protocol=a&seed=-1", /seed is '-1'/],

@@ -24,7 +24,7 @@ export const TOLD = {
   "No leader at all": [["", {no_lost_write: "held", converges: "held"}]],
   "More data than one node can hold": [
     ["", {one_holder: "held", linearizable: "held", whole: "held"}],
-    ["crash n4 at 4000ms", {one_holder: "held", linearizable: "held"}]],
+    ["crash n4 at 4000ms", {one_holder: "held", linearizable: "held", whole: "open"}]],
 };
 
 export async function checkStop(world, page, title) {

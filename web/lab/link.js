@@ -23,14 +23,26 @@ function encode(text) {
   return encodeURIComponent(text).replace(/%(3A|2C|3B|7C|20)/g, (sign) => signs[sign]);
 }
 
+// The known key that differs from `key` by one added, missing or exchanged letter.
+function mistypedKey(key) {
+  const shortened = (word) =>
+    [word, ...[...word].map((_, i) => word.slice(0, i) + word.slice(i + 1))];
+  return KEYS.find((known) => known.length > 3 && known[0] === key[0] &&
+    key.length <= known.length + 1 &&
+    shortened(known).some((word) => shortened(key).includes(word)));
+}
+
 function pairs(text) {
   const found = new Map();
   for (const part of text.replace(/^[?#]/, "").split("&")) {
     if (part === "") continue;
     const equals = part.indexOf("=");
-    const key = decode(equals < 0 ? part : part.slice(0, equals));
+    const key = equals < 0 ? part : part.slice(0, equals);
     if (!KEYS.includes(key)) {
-      throw new LinkError(`the address has '${key}'; the known keys are ${KEYS.join(", ")}`);
+      // Mail programs and sites add keys of their own, but a typing error would show another run.
+      const meant = mistypedKey(key);
+      if (meant) throw new LinkError(`the address has '${key}'; did you mean '${meant}'?`);
+      continue;
     }
     if (found.has(key)) throw new LinkError(`${key} appears twice in the address`);
     found.set(key, equals < 0 ? "" : decode(part.slice(equals + 1)));

@@ -102,8 +102,8 @@ class Lab {
     }
   }
 
-  // Shows what the address names.
-  async load() {
+  // Shows what the address names. `fetched`: that run, if the server has already sent it.
+  async load(fetched = null) {
     const turn = ++this.turn;
     clearTimeout(this.addressTimer);  // it would write the old run into the new entry
     if (this.playback) this.playback.isPlaying = false;
@@ -117,7 +117,7 @@ class Lab {
         return;
       }
       this.request = link.request;
-      const raw = await getJson(this.site ? fileOfRun(this.site, link.request)
+      const raw = fetched ?? await getJson(this.site ? fileOfRun(this.site, link.request)
         : "api/run?" + queryOf(link.request));
       if (turn !== this.turn) return;
       const run = readRun(raw);
@@ -132,6 +132,16 @@ class Lab {
   go(request, time = null, tour = this.tour) {
     history.pushState(null, "", linkOf(request, time, tour));
     this.load();
+  }
+
+  // Like go(), for what the user has typed: if the server refuses it, this throws, and the page
+  // keeps its run.
+  async tryGo(request, time) {
+    const turn = ++this.turn;
+    const raw = await getJson("api/run?" + queryOf(request));
+    if (turn !== this.turn) return;
+    history.pushState(null, "", linkOf(request, time, this.tour));
+    await this.load(raw);
   }
 
   // The cursor as the address holds it.
@@ -345,8 +355,12 @@ class Lab {
 
   fork(text) {
     const {request} = this;
-    this.forked = text;
     this.go({...request, interventions: [...request.interventions, text]}, this.linkTime);
+  }
+
+  tryFork(text) {
+    const {request} = this;
+    return this.tryGo({...request, interventions: [...request.interventions, text]}, this.linkTime);
   }
 
   remove(text) {
@@ -495,7 +509,7 @@ class Lab {
     try {
       const declaration = await this.declaration(this.request.protocol);
       parametersDialog(declaration, this.request.scenario, this.request.set,
-        (set) => this.go({...this.request, set}, null));
+        (set) => this.tryGo({...this.request, set}, null));
     } catch (error) {
       openDialog("Parameters", el("p", {class: "problem"}, error.message));
     }

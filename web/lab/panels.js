@@ -18,6 +18,13 @@ function endText(run) {
   return `${reasons[run.end?.reason] || "ended at"} ${timeText(run.endTime)}`;
 }
 
+// The simulator's checks append the state of each replica on further lines.
+function explanation(text) {
+  const [sentence, ...state] = text.split("\n");
+  return [el("p", {}, sentence), state.length > 0 && el("details", {class: "dim"},
+    el("summary", {}, "Details"), state.map((line) => el("p", {}, line)))];
+}
+
 function verdict(property, before, isAsWritten, actions) {
   const changed = before && before !== property.verdict;
   const isPromised = isAsWritten && property.verdict !== "held" &&
@@ -32,7 +39,7 @@ function verdict(property, before, isAsWritten, actions) {
         changed && el("span", {class: "changed"}, `was ${before}`)),
       property.verdict === "held"
         ? el("p", {class: "dim", title: property.sentence}, property.doc)
-        : el("p", {}, property.sentence || property.doc),
+        : explanation(property.sentence || property.doc),
       isPromised && el("p", {class: "dim"}, "The scenario is meant to show this."),
       property.verdict === "violated" && (property.events || []).length > 0 &&
         button("Show the counter-example", () => actions.showProof(property),
@@ -119,13 +126,14 @@ function changeItem(each, remove) {
     !each.acted && each.remark && el("small", {}, `did nothing: ${each.remark}`));
 }
 
-// actions: {fork(text), remove(text), removeAll(), whyNoFork()}.
+// actions: {tryFork(text), remove(text), removeAll(), whyNoFork()}.
 export function showChanges(run, actions) {
   const why = actions.whyNoFork();
   const own = run.interventions.filter((each) => each.by !== "scenario");
   const input = el("input", {"aria-label": "An intervention in words", size: 24,
     disabled: Boolean(why), placeholder: "crash p1 at 50ms", autocomplete: "off",
-    spellcheck: "false"});
+    spellcheck: "false", "aria-describedby": "change-problem"});
+  const problem = el("p", {id: "change-problem", class: "problem", role: "alert"});
   const remove = why ? null : (text) => actions.remove(text);
   const removeAll = own.length > 1 && !why &&
     button("Remove all", () => actions.removeAll(), {class: "plain link"});
@@ -140,9 +148,13 @@ export function showChanges(run, actions) {
       el("code", {}, run.command)])
       : el("form", {class: "add-change", onsubmit: (event) => {
         event.preventDefault();
-        if (input.value.trim() !== "") actions.fork(input.value.trim());
+        if (input.value.trim() === "") return;
+        actions.tryFork(input.value.trim()).catch((error) => {
+          problem.textContent = error.message;
+          problem.scrollIntoView({block: "nearest"});
+        });
       }}, input, el("button", {type: "submit"}, "Add")),
-    ...(why ? actions.wayOut() : []));
+    ...(why ? actions.wayOut() : [problem]));
 }
 
 const STATUS = {up: "", down: "down", paused: "paused"};

@@ -96,7 +96,8 @@ function field(parameter, base, value) {
     el("small", {}, parameter.doc + (hasOptions ? "" : ` (${range})`)));
 }
 
-// set: [[name, value]] of the caller; apply(set) gets what differs from the scenario.
+// set: [[name, value]] of the caller; apply(set) gets what differs from the scenario, and either
+// closes the dialog or fails.
 export function parametersDialog(declaration, scenarioName, set, apply) {
   const scenario = declaration.scenarios.find((each) => each.name === scenarioName) ||
     declaration.scenarios[0];
@@ -106,18 +107,23 @@ export function parametersDialog(declaration, scenarioName, set, apply) {
       const base = baseValue(parameter, scenario);
       return field(parameter, base, own.get(parameter.name) ?? base);
     }));
+  const problem = el("p", {class: "problem", role: "alert"});
+  const run = (chosen) => apply(chosen).catch((error) => {
+    problem.textContent = error.message;
+    problem.scrollIntoView({block: "nearest"});
+  });
   const form = el("form", {onsubmit: (event) => {
     event.preventDefault();
     const values = new FormData(form);
-    dialog.close();
-    apply(declaration.parameters.map((it) => [it.name, values.get(it.name), it])
+    run(declaration.parameters.map((it) => [it.name, values.get(it.name), it])
       .filter(([, value, it]) => value !== null && value !== baseValue(it, scenario))
       .map(([name, value]) => [name, value]));
   }},
   group(declaration.title, declaration.parameters.filter((it) => !it.common)),
   group("Network, disk and time", declaration.parameters.filter((it) => it.common)),
+  problem,
   el("div", {class: "buttons"},
-    button("Reset to the scenario", () => { dialog.close(); apply([]); }),
+    button("Reset to the scenario", () => run([])),
     el("button", {type: "submit", class: "main"}, "Run")));
-  const dialog = openDialog(`Parameters of ${declaration.title}`, form);
+  openDialog(`Parameters of ${declaration.title}`, form);
 }

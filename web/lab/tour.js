@@ -70,7 +70,7 @@ export const STOPS = [
     title: "More data than one node can hold",
     text: "Four real nodes. A shard has just been split; next, the replicas on n1 move to n4 " +
       "while clients keep writing. The header of each node shows its shards and their key " +
-      "ranges. Crash n4 during the move."},
+      "ranges. Crash n4 during the move: no write is lost, but the move cannot finish."},
 ];
 
 // catalogue: [{name, scenarios: [{name}]}].
