@@ -13,8 +13,8 @@ if(NOT TARGET ostraka OR NOT BUILD_TESTING OR OSTRAKA_FUZZ OR OSTRAKA_SANITIZE)
   return()
 endif()
 foreach(name IN ITEMS
-    load start play step drop link history faults keyboard hover wrong file open simulation
-    simulation_file drag long export tour narrow motion opening verdicts outcomes shards
+    load start play step drop link history faults keyboard hover wrong mistakes file open
+    simulation simulation_file drag long export tour narrow motion opening verdicts outcomes shards
     folds cells pictures site overlaps_narrow overlaps_wide overlaps_large)
   add_test(NAME browser.${name}
            COMMAND sh run.sh browser_test.mjs ${name}
@@ -29,10 +29,10 @@ endforeach()
 # The default run keeps the viewer's basic functions.
 foreach(name IN ITEMS
     drag long export tour narrow motion opening verdicts outcomes shards folds cells pictures site
-    overlaps_narrow overlaps_wide overlaps_large wrong)
+    overlaps_narrow overlaps_wide overlaps_large wrong mistakes)
   ostraka_full_only(browser.${name})
 endforeach()
-foreach(name IN ITEMS cluster keys monitoring open roles scale)
+foreach(name IN ITEMS cluster keys monitoring open replication roles scale)
   add_test(NAME browser.console_${name}
            COMMAND sh run.sh console_test.mjs ${name}
            WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
@@ -43,3 +43,4 @@ foreach(name IN ITEMS cluster keys monitoring open roles scale)
                TIMEOUT 600
                ENVIRONMENT "OSTRAKA_BINARY=$<TARGET_FILE:ostraka>")
 endforeach()
+ostraka_full_only(browser.console_replication)

@@ -222,12 +222,56 @@ async function checkOtherKinds(page, cluster) {
   assert.equal(await read(cluster, 22, "HMGET", "hash", "a", "b"), "2 3");
 }
 
+export async function checkSearches(page, cluster) {
+  await cluster.redis(7, ["MSET", "session:1", "v", "session:2", "v", "arr[0]", "v",
+    "arr[0].x", "v", "arr[1]", "v", "arr0", "v", "a*b:1", "v", "c:\\dir", "v",
+    Uint8Array.of(255, 42, 1), "v", "\\xff", "v", "ü/ö", "v"]);
+  await visit(page, "Keys");
+  await page.getByLabel("Keyspace").selectOption("database 7");
+  await page.getByLabel("View").selectOption("Flat list");
+  const finds = async (names) => {
+    await sees(page.locator("#keys"), /^\d+ keys?$/);
+    assert.deepEqual(await page.locator("#keys .key").allTextContents(), names);
+  };
+  for (const [text, ...names] of [["session:", "session:1", "session:2"],
+    ["arr[0]*", "arr0", "arr[0]", "arr[0].x"], ["arr[1", "arr[1]"], ["a*b:", "a*b:1"],
+    ["c:\\d", "c:\\dir"], ["\\xff", "\\xff", "\\xff*\\x01"], ["*\\x01", "\\xff*\\x01"],
+    ["*:?", "a*b:1", "session:1", "session:2"], ["ü/", "ü/ö"]]) {
+    await search(page, text);
+    await finds(names);
+  }
+  await page.reload();
+  await finds(["ü/ö"]);
+  await visit(page, "Nodes");
+  await sees(page, "Nodes by zone");
+  await visit(page, "Keys");
+  await finds(["ü/ö"]);
+  await search(page, "");
+}
+
+export async function checkValueIsInView(page, cluster) {
+  await cluster.redis(8, ["MSET", ...pairs(50, "row")]);
+  await visit(page, "Keys");
+  await page.getByLabel("Keyspace").selectOption("database 8");
+  const size = page.viewportSize();
+  for (const [width, name] of [[400, "row0025"], [size.width, "row0049"]]) {
+    await page.setViewportSize({...size, width});
+    const value = await open(page, name);
+    for (const part of [value.getByRole("heading"), value.locator("pre")]) {
+      const {y, height} = await part.boundingBox();
+      assert.ok(y >= 0 && y + height <= size.height, `${name} is at ${y}`);
+    }
+    await inspect(page, `value_in_view_${width}`, {fullPage: false});
+  }
+}
+
 async function checkStandby(page) {
   await page.route("**/status", async (route) => route.fulfill(
     {json: {...await (await route.fetch()).json(), standby: {role: "standby"}}}));
   await visit(page, "Keyspaces");
   await page.getByRole("button", {name: "Create keyspace", disabled: true}).waitFor();
   await visit(page, "Keys");
+  await page.getByLabel("Keyspace").selectOption("database 0");
   assert.deepEqual(await (await open(page, "set")).getByRole("button").allTextContents(),
     ["Refresh"]);
   await page.unroute("**/status");
@@ -242,6 +286,8 @@ export async function checkKeyBrowser(page, cluster) {
   await checkPagesOfItems(page, cluster);
   await checkOtherKinds(page, cluster);
   await checkStandby(page);
+  await checkSearches(page, cluster);
+  await checkValueIsInView(page, cluster);
 }
 
 // The page is logged in as a viewer. console_test.mjs has the users' rules.

@@ -45,7 +45,8 @@ function answers(markup) {
     "/admin/console/session": {node: "n1", user: "default", role: "admin"},
     "/status": {leader: "n1", engine: "raft", cluster_version: 5, nodes: nodes.map(({name}, i) => ({
       name, reachable: i !== 41, voter: i < 5, version: "1", uptime_seconds: 9e5,
-      disk_free_bytes: 4e11, redis: `${name}:6379`, http: `${name}:8379`,
+      disk_free_bytes: 4e11, redis: `${name}:6379`, peer: `${name}:7379`,
+      http: `${i === 2 ? "0.0.0.0" : name}:8379`,
       ...i === 3 && {change_streams: 2, changes_keyspace: "keyspace1", changes_lag_ms: 1500}}))},
     "/admin/nodes": {nodes, copying: 10},
     "/admin/health": health(markup),
@@ -54,7 +55,7 @@ function answers(markup) {
     "/admin/history/24h": history(600_000, 144),
     "/admin/console/directory": {nodes, limits: [], keyspaces: [0, 1, 2, 3].map((i) => ({
       name: `keyspace${i}`, database: 16 + i, partition: "range", replicas: 3, shards: 2500,
-      bytes: 5e11, promises}))},
+      led: 2500, bytes: 5e11, promises}))},
     "/admin/shards": {shards},
     "/admin/events": {events: [{time_ms: 0, kind: "node", text: markup, warning: true}]},
     "/admin/standby": {role: "primary", paired: true, state: "replicating", peer: ["b1:6379"],
@@ -66,7 +67,9 @@ function answers(markup) {
 
 export async function serveMock(markup) {
   const bodies = answers(markup);
+  let thawed = Promise.resolve();
   const server = createServer(async ({url}, response) => {
+    await thawed;
     if (url in bodies) return response.end(JSON.stringify(bodies[url]));
     const name = url === "/" ? "index.html" : /^\/console\/(\w+\.\w+)$/.exec(url)?.[1];
     if (!name) return response.writeHead(404).end();
@@ -74,7 +77,13 @@ export async function serveMock(markup) {
     response.writeHead(200, {"content-type": TYPES[name.split(".")[1]]}).end(text);
   }).listen(0, "127.0.0.1");
   await once(server, "listening");
-  return {url: `http://127.0.0.1:${server.address().port}/`, end: () => {
+  // Holds all requests, until the returned function is called.
+  function freeze() {
+    let thaw;
+    thawed = new Promise((resolve) => thaw = resolve);
+    return thaw;
+  }
+  return {url: `http://127.0.0.1:${server.address().port}/`, freeze, end: () => {
     server.close();
     server.closeAllConnections();
   }};

@@ -1,5 +1,6 @@
 // Checks of the web console's charts and findings, for console_test.mjs.
 import assert from "node:assert/strict";
+import {randomBytes} from "node:crypto";
 import {setTimeout as pause} from "node:timers/promises";
 import {until} from "./console_cluster.mjs";
 import {confirm, inspect, press, sees, visit} from "./console_page.mjs";
@@ -74,7 +75,35 @@ export async function checkMonitoring(page, cluster) {
   await sees(legend(page, "Commands per second by keyspace"), "orders");
 }
 
+// Requires an idle node, which has so far written only to its log.
+export async function checkFiguresAgree(page, cluster) {
+  await cluster.redis(9, ["SET", "large", randomBytes(900_000)]);
+  await until("both pages show the same disk use", async () => {
+    await visit(page, "Nodes");
+    const used = /([\d.]+ [KM]iB) used/.exec(await page.getByText(/ used$/).textContent());
+    await visit(page, "Overview");
+    return await legend(page, "Disk used by all nodes").textContent() === `used: ${used?.[1]}`;
+  });
+}
+
 // Against console_mock.mjs.
+export async function checkFrozenNode(page, mock) {
+  await visit(page, "Overview");
+  await sees(page, "99 of 100");
+  const thaw = mock.freeze();
+  const notice = page.locator("#notice");
+  await sees(notice, /does not answer\. This page shows the state of \d{4}-/);
+  await sees(page.locator("#health"), "unknown");
+  await sees(page.locator(".stale"), "99 of 100");
+  const links = await notice.getByRole("link").evaluateAll((all) => all.map(({href}) => href));
+  assert.deepEqual(links.slice(0, 2), ["http://n2:8379/#overview", "http://n3:8379/#overview"]);
+  assert.equal(links.length, 10);
+  await inspect(page, "frozen_node", {fullPage: false});
+  thaw();
+  await sees(page.locator("#health"), "1 shard without a leader");
+  assert.equal(await page.locator(".stale").count(), 0);
+}
+
 export async function checkDayOfHistory(page) {
   await page.getByRole("link", {name: "24 hours"}).click();
   const labels = (name, axis) => chart(page, name).locator(`.${axis}`).allTextContents();

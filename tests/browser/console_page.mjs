@@ -31,14 +31,14 @@ export const press = (scope, name) =>
   scope.getByRole("button", {name, exact: true}).first().click();
 export const sees = (scope, text) => scope.getByText(text).first().waitFor();
 
-export async function inspect(page, name) {
+export async function inspect(page, name, {fullPage = true} = {}) {
   assert.equal(await page.locator("main img, main i").count(), 0, "markup became elements");
   const folder = process.env.OSTRAKA_SCREENSHOTS;
   // After a syntax error, a browser silently drops the rest of the style sheet.
   assert.deepEqual(await page.locator(".chart path").evaluateAll(
     (paths) => paths.filter((path) => path.computedStyleMap().get("fill").toString() !== "none")
       .map(() => "a filled chart line")), []);
-  if (folder) await page.screenshot({path: join(folder, `${name}.png`), fullPage: true});
+  if (folder) await page.screenshot({path: join(folder, `${name}.png`), fullPage});
 }
 
 export async function confirm(page, verb, command) {

@@ -5,13 +5,17 @@ import {execFileSync} from "node:child_process";
 import {writeFileSync} from "node:fs";
 import {join} from "node:path";
 import {encode, textOf} from "../../web/console/resp.js";
+import {checkConversion, checkDefaultSplit, checkReplication} from "./console_changes.mjs";
 import {Cluster, until} from "./console_cluster.mjs";
 import {checkKeyBrowser, checkRestrictedUsers} from "./console_keys.mjs";
 import {serveMock} from "./console_mock.mjs";
-import {checkDayOfHistory, checkMonitoring} from "./console_monitoring.mjs";
+import {
+  checkDayOfHistory, checkFiguresAgree, checkFrozenNode, checkMonitoring,
+} from "./console_monitoring.mjs";
 import {
   confirm, enter, inspect, logIn, MARKUP, openConsole, press, sees, visit,
 } from "./console_page.mjs";
+import {checkChoiceLasts, checkPastedLines} from "./console_prompt.mjs";
 import {launchBrowser, ostraka} from "./harness.mjs";
 
 const PASSWORD = "pässword 1";
@@ -132,6 +136,7 @@ async function checkSizeLimits(page) {
   await page.getByRole("link", {name: "pages"}).click();
   await sees(page, "1 MiB; above it, writes are refused");
   await visit(page, "Prompt");
+  await enter(page, "SELECT 0");
 }
 
 async function checkLargeValues(page) {
@@ -225,17 +230,19 @@ async function checkLostNodes(page) {
   assert.equal(await page.evaluate(() => sessionStorage.length), 0);
   await logIn(page, PASSWORD);
   await visit(page, "Overview");
-  await sees(page.locator("#health"), "The cluster has lost its quorum");
+  await sees(page.locator("#health"), "lost its quorum, and nothing can be read or written");
   await checkFinding(page, "no_quorum");
   await page.getByRole("img", {name: "Connections"}).waitFor();
   await inspect(page, "no_quorum");
   await visit(page, "Keyspaces");
   await page.getByRole("button", {name: "Create keyspace", disabled: true}).waitFor();
   await page.getByRole("row", {name: /^database 0 .* no quorum$/}).waitFor();
+  await page.getByRole("row", {name: /^orders 16 consensus – /}).waitFor();
   await inspect(page, "no_quorum_keyspaces");
   await visit(page, "Shards");
   await sees(page, "own copy of the directory");
   await sees(page.locator("table"), "no leader");
+  await sees(page, "2 shards · – ops/s");
   await inspect(page, "no_quorum_shards");
   await visit(page, "Nodes");
   await sees(page, `zone=${MARKUP}`);
@@ -267,6 +274,7 @@ const TESTS = {
     await checkNodePage(page);
     await checkKeys(page);
     await checkBackup(page);
+    await checkConversion(page, cluster);
     await visit(page, "Replication");
     await sees(page, "This cluster is not paired");
     await checkLostNodes(page);
@@ -279,6 +287,7 @@ const TESTS = {
     await checkKeyBrowser(page, cluster);
     await visit(page, "Prompt");
     await checkCompletion(page);
+    await checkDefaultSplit(page, cluster);
   },
 
   async monitoring() {
@@ -287,7 +296,19 @@ const TESTS = {
       ["--backup-dir", join(cluster.folder, "password", "backups"), "--backup-every", "1h"]);
     const page = await openConsole(browser, cluster.url, complaints);
     await logIn(page, ...await cluster.addExampleAdministrator());
+    await checkFiguresAgree(page, cluster);
     await checkMonitoring(page, cluster);
+  },
+
+  async replication() {
+    const others = [new Cluster(), new Cluster()];
+    try {
+      await Promise.all([cluster, ...others].map((each) => each.start(["a"], "")));
+      const page = await openConsole(browser, cluster.url, complaints);
+      await checkReplication(page, cluster, ...others);
+    } finally {
+      await Promise.all(others.map((each) => each.end()));
+    }
   },
 
   // A node without a password.
@@ -314,6 +335,8 @@ const TESTS = {
       assert.match(await enter(page, line), /needs a lasting connection/);
     }
     await checkSizeLimits(page);
+    await checkPastedLines(page, cluster);
+    await checkChoiceLasts(page, cluster);
 
     const other = await openConsole(browser, mock.url);
     const [forged] = await Promise.all([
@@ -389,6 +412,7 @@ const TESTS = {
     await visit(page, "Replication");
     for (const lag of ["1.5 s", "84 ms", "230 ms"]) await sees(page, lag);
     await inspect(page, "replication");
+    await checkFrozenNode(page, mock);
   },
 };
 

@@ -1,6 +1,6 @@
 // Changes to the cluster. Each asks for confirmation and shows the equivalent CLI command.
 // @ts-check
-import {cli, json, messageOf, session} from "./api.js";
+import {cli, json, messageOf, session, silentSince} from "./api.js";
 import {button, choice, commandLine, failure, form, h, note, row, show, stack} from "./dom.js";
 import {shell} from "./format.js";
 import {whyNotAdminister} from "./permissions.js";
@@ -16,7 +16,7 @@ import {data, poll} from "./state.js";
  * @property {() => Promise<unknown>} run
  */
 
-/** @param {Action} action */
+/** @param {Action} action @returns {Promise<void>} Ends when the dialog is first closed. */
 export function askToConfirm(action) {
   const command = stack(commandLine(action.command()));
   const result = stack();
@@ -54,6 +54,7 @@ export function askToConfirm(action) {
   });
   dialog.addEventListener("close", () => dialog.open || dialog.remove());
   open();
+  return new Promise((resolve) => dialog.addEventListener("close", () => resolve()));
 }
 
 /**
@@ -64,7 +65,8 @@ export function askToConfirm(action) {
  * @param {import("./dom.js").Attributes} attributes
  */
 export function actionButton(label, open, obstacle = "", attributes = {}) {
-  const title = data.status?.leader ? obstacle : "The cluster has no leader.";
+  const title = silentSince() !== null ? "The node does not answer." :
+    data.status?.leader ? obstacle : "The cluster has no leader.";
   return !whyNotAdminister() && button(label, open, {...attributes, title, disabled: title !== ""});
 }
 
@@ -127,7 +129,7 @@ export function drain({name, draining}) {
 
 /** @param {import("./state.js").Shard} shard */
 export function splitShard({id, keyspace, range}) {
-  const at = h("input", {placeholder: "where the load is halved"});
+  const at = h("input", {placeholder: "the middle of the load, or else of the slots or keys"});
   askToConfirm({
     title: `Split shard ${id} of ${keyspace}`,
     effect: `The shard holds ${range}. A split copies no data.`,

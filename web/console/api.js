@@ -8,12 +8,24 @@ import {decode, encode} from "./resp.js";
 // Longer than the node's own time limits, whose errors say more.
 const TIMEOUT_MS = 20_000;
 
+// Every page polls sources that the node answers without waiting for another node.
+const SILENCE_MS = 4000;
+
 // A proxy may serve several clusters on one origin.
 const LOGIN_ITEM = `login ${location.pathname}`;
+const DATABASE_ITEM = `database ${location.pathname}`;
 
 let authorization = "";
 /** @type {Session | null} */
 export let session = null;
+
+const contact = {answeredAt: 0, pending: 0, waitsSince: 0, hasFailed: false};
+
+/** The time of the node's last answer if it has stopped answering, and otherwise null. */
+export function silentSince() {
+  const {answeredAt, pending, waitsSince, hasFailed} = contact;
+  return hasFailed || (pending > 0 && Date.now() - waitsSince > SILENCE_MS) ? answeredAt : null;
+}
 
 class HttpError extends Error {
   /** @param {number} status 0 if there was no response. @param {string} message */
@@ -32,6 +44,8 @@ export const isRejection = (error) => error instanceof HttpError && error.status
 /** @param {string} path Relative, so that a proxy may add a prefix. @param {BodyInit} [body] */
 async function request(path, body) {
   let response;
+  if (contact.pending++ === 0) contact.waitsSince = Date.now();
+  const sentAt = Date.now();
   try {
     response = await fetch(path, {
       method: body === undefined ? "GET" : "POST",
@@ -43,9 +57,14 @@ async function request(path, body) {
       signal: AbortSignal.timeout(TIMEOUT_MS),
     });
   } catch {
+    contact.hasFailed ||= contact.answeredAt <= sentAt;
     throw new HttpError(0, `${location.host} does not answer.` +
       (body === undefined ? "" : " The request may have taken effect."));
+  } finally {
+    contact.pending--;
   }
+  contact.answeredAt = contact.waitsSince = Date.now();
+  contact.hasFailed = false;
   if (response.ok) return response;
   const problem = await response.json().catch(() => ({}));
   throw new HttpError(response.status, problem.text ?? `HTTP status ${response.status}`);
@@ -106,9 +125,16 @@ export async function resumeLogin() {
 
 /** Reloading also forgets everything that was shown. */
 export function logOut() {
-  withStorage((storage) => storage.removeItem(LOGIN_ITEM));
+  withStorage((storage) => [LOGIN_ITEM, DATABASE_ITEM].map((item) => storage.removeItem(item)));
   location.reload();
 }
+
+/** The prompt's database, which a reload must not change. */
+export const promptDatabase = {
+  get: () => withStorage((storage) => storage.getItem(DATABASE_ITEM)) ?? "0",
+  /** @param {string} number */
+  set: (number) => withStorage((storage) => storage.setItem(DATABASE_ITEM, number)),
+};
 
 export const isLoggedIn = () => authorization !== "";
 

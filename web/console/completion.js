@@ -15,7 +15,8 @@ const SUGGESTIONS_MAX = 8;
  * @returns {{command?: CommandDoc, suggestions: Suggestion[]}}
  */
 function analyse(docs, line) {
-  const text = line.toUpperCase().trimStart().replace(/\s+/g, " ").replace(/^HELP /, "");
+  const text = line.slice(line.lastIndexOf("\n") + 1)
+    .toUpperCase().trimStart().replace(/\s+/g, " ").replace(/^HELP /, "");
   const start = text.lastIndexOf(" ") + 1;
   const command = docs.findLast(({name}) => `${text} `.startsWith(`${name} `));
   const names = docs.filter(({name}) => text && name.startsWith(text) && !name.includes(" ", start))
@@ -28,7 +29,7 @@ function analyse(docs, line) {
   return {command, suggestions: [...names, ...tokens].slice(0, SUGGESTIONS_MAX)};
 }
 
-/** @param {HTMLInputElement} input @param {string[]} unusable Commands that are not suggested. */
+/** @param {HTMLTextAreaElement} input @param {string[]} unusable Commands that are not suggested. */
 export function completion(input, unusable) {
   const root = stack();
   /** @type {CommandDoc[]} */

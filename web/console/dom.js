@@ -97,6 +97,10 @@ export const button = (text, onclick, more = {}) =>
 export const link = (page, argument, text = argument) =>
   h("a", {href: `#${page}/${encodeURIComponent(argument)}`}, text);
 
+/** Keeps a page's state in its address, for a reload. @param {...string} parts */
+export const keepInAddress = (...parts) =>
+  history.replaceState(null, "", `#${parts.map(encodeURIComponent).join("/")}`);
+
 /** @param {string[]} options */
 export const choice = (options) => h("select", {}, options.map((text) => h("option", {}, text)));
 

@@ -56,6 +56,13 @@ export function some(names) {
 /** @template T @param {T[]} items @param {(item: T) => Figure} figureOf */
 export const sum = (items, figureOf) => items.reduce((all, item) => all + (figureOf(item) ?? 0), 0);
 
+/**
+ * Null if any figure is unknown, so that a part is not taken for the whole.
+ * @template T @param {T[]} items @param {(item: T) => Figure} figureOf
+ */
+export const totalOf = (items, figureOf) =>
+  items.every((item) => typeof figureOf(item) === "number") ? sum(items, figureOf) : null;
+
 /** @template T @param {T[]} items @param {(item: T) => string} keyOf */
 export function groupBy(items, keyOf) {
   /** @type {Map<string, T[]>} */

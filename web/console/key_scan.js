@@ -2,7 +2,7 @@
 // @ts-check
 import {redis} from "./api.js";
 import {bytes, count} from "./format.js";
-import {listOf, textOf} from "./resp.js";
+import {bytesOf, listOf, textOf} from "./resp.js";
 
 /** @typedef {string} Name A key or a prefix with one character per byte, so it sorts bytewise. */
 
@@ -24,6 +24,26 @@ const nameIn = (reply) => reply instanceof Uint8Array ?
 const nameAfter = (folder) =>
   folder.slice(0, -1) + String.fromCharCode(folder.charCodeAt(folder.length - 1) + 1);
 
+/**
+ * The patterns of SCAN for what the user has typed: the beginning of a name as it is displayed,
+ * or a pattern of Redis. `arr[0]*` can be either, so it finds both `arr[0]` and `arr0`.
+ * @param {string} text
+ * @returns {Name[]}
+ */
+function patternsOf(text) {
+  /** @param {Name} name */
+  const quoted = (name) => name.replace(/[\\*?[\]]/g, "\\$&");
+  /** @param {Name} name @param {(byte: Name) => Name} use */
+  const withBytes = (name, use) =>
+    name.replace(/\\x([\da-f]{2})/g, (_, code) => use(String.fromCharCode(parseInt(code, 16))));
+  const typed = nameIn(bytesOf(text));
+  const prefix = typed.replace(/\*$/, "");
+  // A key may also contain the four characters of an escape.
+  const patterns = [prefix, withBytes(prefix, (byte) => byte)].map((name) => `${quoted(name)}*`);
+  if (/[*?[\\]/.test(withBytes(prefix, () => ""))) patterns.push(withBytes(typed, quoted));
+  return patterns;
+}
+
 export class KeyScan {
   /** In bytewise order. @type {Name[]} */
   names = [];
@@ -40,7 +60,8 @@ export class KeyScan {
   constructor(keyspace, {pattern, type, separator}) {
     this.keyspace = keyspace;
     this.database = String(keyspace.database);
-    this.pattern = pattern;
+    /** The cursor of each pattern that has unread keys. */
+    this.cursors = new Map(patternsOf(pattern).map((each) => [each, "0"]));
     this.typeOption = type ? ["TYPE", type] : [];
     this.separator = separator;
     this.readsRanges = !pattern && ["whole", "range"].includes(keyspace.partition);
@@ -83,12 +104,16 @@ export class KeyScan {
   }
 
   async #scan() {
-    const [reply] = await redis(this.database, ["SCAN", this.unread.get("") ?? "0",
-      "MATCH", this.pattern || "*", "COUNT", String(BATCH_KEYS), ...this.typeOption]);
-    const [cursor, keys] = listOf(reply);
-    if (textOf(cursor) === "0") this.unread.delete("");
-    else this.unread.set("", textOf(cursor));
-    return listOf(keys).map(nameIn);
+    const asked = Array.from(this.cursors);
+    const replies = (await redis(this.database, ...asked.map(([pattern, cursor]) =>
+      ["SCAN", cursor, "MATCH", keyOf(pattern), "COUNT", String(BATCH_KEYS), ...this.typeOption])))
+      .map(listOf);
+    replies.forEach(([cursor], i) => {
+      if (textOf(cursor) === "0") this.cursors.delete(asked[i][0]);
+      else this.cursors.set(asked[i][0], textOf(cursor));
+    });
+    if (this.cursors.size === 0) this.unread.delete("");
+    return replies.flatMap(([, keys]) => listOf(keys).map(nameIn));
   }
 
   /**

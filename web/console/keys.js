@@ -1,17 +1,22 @@
 // The key browser: the search form, the tree of keys, and the selected key's value.
 // @ts-check
-import {card, form, h, note, show, stack} from "./dom.js";
+import {card, form, h, keepInAddress, note, show, stack} from "./dom.js";
 import {keyOf, KeyScan} from "./key_scan.js";
 import {KeyTree} from "./key_tree.js";
 import {COLLECTIONS, hasOnlyStrings} from "./key_types.js";
 import {valuePanel} from "./key_value.js";
 import {absence, data, keyspaces, keyspaceTitle} from "./state.js";
 
-/** The choice of a keyspace, by its database number. @param {string} initial */
-export function databaseField(initial) {
+const SEPARATORS = [":", "/", ".", ""];
+
+/**
+ * The choice of a keyspace, by its database number.
+ * @param {string} initial @param {(number: string) => unknown} onChoice
+ */
+export function databaseField(initial, onChoice = () => {}) {
   let number = initial || "0";
   const input = h("select", {"aria-label": "Keyspace"});
-  input.addEventListener("input", () => number = input.value);
+  input.addEventListener("input", () => choose(input.value));
   function update() {
     const labels = new Map(keyspaces().map(({name, database, api}) => [String(database),
       name === String(database) ? keyspaceTitle(name) : `${name} (${api ?? database})`]));
@@ -22,6 +27,7 @@ export function databaseField(initial) {
   /** @param {string} chosen */
   function choose(chosen) {
     number = chosen;
+    onChoice(number);
     update();
   }
   return {input, update, choose, number: () => number};
@@ -31,15 +37,23 @@ export function databaseField(initial) {
 const selection = (label, options) => h("select", {"aria-label": label},
   options.map(([value, text]) => h("option", {value}, text)));
 
-/** @param {string} initialDatabase @returns {import("./state.js").Page} */
-export function keysPage(initialDatabase) {
-  const database = databaseField(initialDatabase);
-  const pattern = h("input", {class: "grow mono", placeholder: "Pattern, such as user:*",
-    "aria-label": "Pattern"});
+/** The parts of the address of the last search. @type {string[]} */
+let lastSearch = [];
+
+/**
+ * @param {...string} parts The database, the pattern, the type and the separator.
+ * @returns {import("./state.js").Page}
+ */
+export function keysPage(...parts) {
+  const initial = parts[0] ? parts : lastSearch;
+  const database = databaseField(initial[0]);
+  const pattern = h("input", {class: "grow mono", placeholder: "A prefix, or a pattern such as *:eu",
+    "aria-label": "Pattern", value: initial[1]});
   const type = selection("Type", ["", "string", ...Object.keys(COLLECTIONS)]
     .map((name) => [name, name || "All types"]));
-  const separator = selection("View", [":", "/", ".", ""]
-    .map((sign) => [sign, sign ? `Tree by ${sign}` : "Flat list"]));
+  const separator = selection("View",
+    SEPARATORS.map((sign) => [sign, sign ? `Tree by ${sign}` : "Flat list"]));
+  type.value = Object.hasOwn(COLLECTIONS, initial[2]) || initial[2] === "string" ? initial[2] : "";
   const [list, value] = [h("div", {id: "keys"}), h("div", {id: "value"})];
   /** @type {import("./state.js").Keyspace | undefined} */
   let keyspace;
@@ -53,10 +67,12 @@ export function keysPage(initialDatabase) {
       return list.replaceChildren(note(data.directory ?
         `No keyspace has the database number ${database.number()}.` : absence("directory")));
     }
-    history.replaceState(null, "", `#keys/${chosen.database}`);
     if (chosen.api !== before?.api) separator.value = chosen.api === "etcd" ? "/" : ":";
+    if (!before && SEPARATORS.includes(initial[3])) separator.value = initial[3];
     type.disabled = hasOnlyStrings(chosen);
     if (type.disabled) type.value = "";
+    lastSearch = [database.number(), pattern.value, type.value, separator.value];
+    keepInAddress("keys", ...lastSearch);
     const scan = new KeyScan(chosen,
       {pattern: pattern.value, type: type.value, separator: separator.value});
     const tree = new KeyTree(scan, (name) => value.replaceChildren(

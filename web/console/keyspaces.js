@@ -7,7 +7,7 @@ import {
 import {findingsCard, findingsOfKeyspace} from "./findings.js";
 import {bytes, count, plural, rate} from "./format.js";
 import {historySection, keyspaceChart} from "./history.js";
-import {absence, data, isPrimary, keyspaces, keyspaceTitle} from "./state.js";
+import {absence, data, isPrimary, keyspaces, keyspaceTitle, sizeOf} from "./state.js";
 import {kindOf, missingNote, usageTable} from "./usage.js";
 
 /** @typedef {import("./state.js").Keyspace} Keyspace */
@@ -46,14 +46,26 @@ export function keyspacesPage() {
 
 /** @param {Keyspace} keyspace */
 function heading(keyspace) {
-  const {name, database, replicas, shards, partition, move} = keyspace;
+  const {name, database, replicas, shards, partition} = keyspace;
   return spread(
     row(h("h1", {}, keyspaceTitle(name)), badge(kindOf(keyspace), "info"),
-      partition !== "whole" && [badge(plural(replicas ?? 0, "replica")), badge(partition)],
-      move && badge(`moving to ${move.to}: ${move.step}, ${plural(move.keys, "key")}`, "moving")),
+      partition !== "whole" && [badge(plural(replicas ?? 0, "replica")), badge(partition)]),
     row(shards > 0 && link("shards", `keyspace=${name}`, plural(shards, "shard")),
       partition === "whole" && link("shards", "meta shard"),
       link("keys", String(database), "Browse keys")));
+}
+
+/** @param {Keyspace} keyspace */
+function conversionCard(keyspace) {
+  const {move} = keyspace;
+  if (!move) return null;
+  // Both sizes are the engine's estimates, so the copy may seem larger than its source.
+  const size = move.target_bytes === undefined ? null : sizeOf(keyspace);
+  const copied = Math.min(move.target_bytes ?? 0, size ?? 0);
+  return card(move.target ? `Converting to ${move.target}` : "Ending a conversion",
+    facts([["Step", move.step], ["Copied", !!move.target && plural(move.keys, "key") +
+      (size ? `, about ${bytes(copied)} of ${bytes(size)}` : "")]]),
+    !!size && h("progress", {value: copied, max: size, "aria-label": "Copied"}));
 }
 
 /** @param {Keyspace} keyspace */
@@ -75,7 +87,7 @@ function details(keyspace) {
   const {name, promises = META_SHARD_PROMISES} = keyspace;
   const codes = Object.entries(
     data.usage?.keyspaces.find((usage) => usage.name === name)?.error_codes ?? {});
-  return [heading(keyspace), findingsCard(findingsOfKeyspace(keyspace)),
+  return [heading(keyspace), findingsCard(findingsOfKeyspace(keyspace)), conversionCard(keyspace),
     card("Usage now", usageTable([name], ""), codes.length > 0 &&
       row(note("Errors per second:"),
         codes.map(([code, each]) => badge(`${code} ${rate(each)}`, "warning")))),

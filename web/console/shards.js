@@ -2,9 +2,9 @@
 // @ts-check
 import {actionButton, splitShard} from "./actions.js";
 import {
-  badge, button, card, filterBox, h, note, pager, row, show, spread, stack, table,
+  badge, button, card, filterBox, h, keepInAddress, note, pager, row, show, spread, stack, table,
 } from "./dom.js";
-import {bytes, count, groupBy, plural, some, sum} from "./format.js";
+import {bytes, count, groupBy, plural, some, sum, totalOf} from "./format.js";
 import {absence, data, keyspaces, keyspaceTitle} from "./state.js";
 
 /** @typedef {import("./state.js").Shard} Shard */
@@ -50,7 +50,7 @@ function rated(shard, down) {
 /** @param {Rated} shard @param {string} filter */
 function matches(shard, filter) {
   if (filter.startsWith("node=")) return shard.copies.includes(filter.slice(5));
-  if (filter.startsWith("keyspace=")) return shard.keyspace === filter.slice(9);
+  if (filter.startsWith("keyspace=")) return shard.keyspace.split("~")[0] === filter.slice(9);
   return String(shard.id) === filter ||
     [shard.keyspace, shard.state, shard.hot_key ?? ""].some((text) => text.includes(filter));
 }
@@ -62,16 +62,18 @@ function keyspaceMap(name, shards, select) {
     (_, i) => shards.slice(i * size, (i + 1) * size));
   const loads = groups.map((group) => sum(group, (shard) => shard.operations));
   const loadMax = Math.max(1, ...loads);
+  const stored = totalOf(shards, (shard) => shard.bytes);
   const isFew = shards.length <= 32;
   return stack(
     row(h("h2", {}, keyspaceTitle(name)), note(`${plural(shards.length, "shard")} · ` +
-      `${count(sum(shards, (s) => s.operations))} ops/s` +
-      (shards.some((s) => s.bytes !== null) ? ` · ${bytes(sum(shards, (s) => s.bytes))}` : "") +
+      `${count(totalOf(shards, (s) => s.operations))} ops/s` +
+      (stored === null ? "" : ` · ${bytes(stored)}`) +
       (size > 1 ? ` · ${size} shards per cell` : ""))),
     h("div", {class: isFew ? "cells few" : "cells"}, groups.map((group, i) => {
       const worst = group.reduce((a, b) => b.rank > a.rank ? b : a);
       const what = size > 1 ? plural(group.length, "shard") : `Shard ${worst.id}, ${worst.range}`;
-      const title = `${what}: ${count(loads[i])} ops/s ${worst.state}`;
+      const title = `${what}: ${count(totalOf(group, (shard) => shard.operations))} ops/s ` +
+        worst.state;
       const hot = group.some((shard) => shard.hot_key) ? "hot" : "";
       return button(isFew ? worst.leader ?? "none" : "", () => select(group), {title,
         "aria-label": title,
@@ -102,7 +104,10 @@ export function shardsPage(initialFilter) {
   /** @type {Set<number> | null} */
   let selected = null;
   let first = 0;
-  const filter = filterBox("Keyspace, shard, state or node=NAME", () => select(null));
+  const filter = filterBox("Keyspace, shard, state or node=NAME", () => {
+    keepInAddress("shards", filter.value);
+    select(null);
+  });
   filter.value = initialFilter;
   const content = stack();
 

@@ -1,13 +1,14 @@
 // Polls the node and holds what it has answered. Each source is polled on its own, so that one
 // that waits for a quorum delays no other. docs/reference/http-api.md describes the fields.
 // @ts-check
-import {isRejection, json, logOut, messageOf} from "./api.js";
+import {isRejection, json, logOut, messageOf, silentSince} from "./api.js";
 import {sum} from "./format.js";
 
 /**
  * @typedef {{name: string, reachable: boolean, voter: boolean, role?: string, lag?: number,
  *   disk?: string, clock?: string, peer?: string, version?: string, redis?: string,
- *   redis_tls?: string, http?: string, uptime_seconds?: number, disk_free_bytes?: number}} Member
+ *   redis_tls?: string, http?: string, http_tls?: string, uptime_seconds?: number,
+ *   disk_free_bytes?: number}} Member
  * @typedef {{name: string, labels: Record<string, string>, draining: boolean, copies?: number,
  *   leads?: number, reads?: number, writes?: number, processor_percent?: number,
  *   memory_bytes?: number, disk_used_bytes?: number, irreplaceable?: number}} Placement
@@ -15,10 +16,11 @@ import {sum} from "./format.js";
  *   operations: number | null, bytes: number | null, hot_key?: string | null, doing?: string,
  *   failure?: string}} Shard
  * @typedef {{name: string, database: number, partition: string, replication?: string,
- *   replicas?: number, shards: number, bytes?: number, api?: string, mode?: string,
+ *   replicas?: number, shards: number, led?: number, bytes?: number, api?: string, mode?: string,
  *   promises?: Record<string, string>, priority?: string, max_ops?: number, max_size?: number,
  *   max_bandwidth?: number, max_connections?: number,
- *   move?: {to: string, step: string, keys: number}}} Keyspace
+ *   move?: {step: string, keys: number, target?: string, target_id?: number,
+ *     target_bytes?: number}}} Keyspace
  * @typedef {{database: number, maxmemory: number, maxmemory_policy: string}} SizeLimit
  * @typedef {{site: string, state: string, lag_ms: number | null, conflicts: number | null,
  *   error: string | null}} Link
@@ -63,7 +65,7 @@ import {sum} from "./format.js";
 /**
  * @typedef {"10m" | "1h" | "24h"} Span
  * @typedef {Answers & Partial<Record<Span, History>>} Data A source is absent until it answers, and
- *   again when it fails.
+ *   again when it fails. While the node is silent, its last answers stay.
  * @typedef {keyof Data} Source
  * @typedef {{root: HTMLElement, update: () => void, sources?: Source[]}} Page
  */
@@ -110,6 +112,7 @@ const LOADERS = {
 /** When each source is due; Infinity while a request runs. @type {Map<Source, number>} */
 const due = new Map();
 let watcher = {onChange: () => {}, sources: () => ON_EVERY_PAGE};
+let wasSilent = false;
 
 /**
  * Large clusters are polled less often, because an answer costs them more.
@@ -135,7 +138,7 @@ async function load(source) {
     delete errors[source];
   } catch (error) {
     if (isRejection(error)) logOut();
-    delete data[source];
+    if (silentSince() === null) delete data[source];
     errors[source] = messageOf(error);
   }
   due.set(source, Date.now() + intervalOf(source));
@@ -145,6 +148,10 @@ async function load(source) {
 /** @param {boolean} isForced Also loads the sources that are not due. */
 export function poll(isForced = false) {
   if (document.hidden) return;
+  if (wasSilent !== (silentSince() !== null)) {
+    wasSilent = !wasSilent;
+    watcher.onChange();
+  }
   for (const source of new Set([...ON_EVERY_PAGE, ...watcher.sources()])) {
     const at = due.get(source) ?? 0;
     if (at <= Date.now() || (isForced && at !== Infinity)) void load(source);
@@ -185,6 +192,18 @@ export function keyspaces() {
     .filter(({database}) => !taken.has(database))];
 }
 
+/** Null unless every shard reports its size. @param {Keyspace | undefined} keyspace */
+export const sizeOf = (keyspace) =>
+  keyspace?.shards && keyspace.led === keyspace.shards ? keyspace.bytes ?? null : null;
+
+/**
+ * The server calls the other shards of a converted keyspace NAME~ID. No other name has a ~.
+ * @param {string} text
+ */
+export const withoutInternalNames = (text) => text.replace(/^(Keyspace )?([\w.-]+)~(\d+)\b/,
+  (_, before = "", name, id) => `${before}${name} (${data.directory?.keyspaces
+    .some(({move}) => move?.target_id === Number(id)) ? "new" : "former"} shards)`);
+
 /** The server calls databases 0 to 15 by their number. @param {string} name */
 export const keyspaceTitle = (name) =>
-  /^(\d|1[0-5])$/.test(name) ? `database ${name}` : name;
+  /^(\d|1[0-5])$/.test(name) ? `database ${name}` : withoutInternalNames(name);

@@ -3,7 +3,7 @@
 import {badge, link, note, table} from "./dom.js";
 import {findingsOfKeyspace} from "./findings.js";
 import {bytes, count, duration, percent, rate, some} from "./format.js";
-import {data, keyspaces, keyspaceTitle} from "./state.js";
+import {data, keyspaces, keyspaceTitle, sizeOf} from "./state.js";
 
 /** @typedef {import("./state.js").Rates} Rates */
 
@@ -48,9 +48,9 @@ export function usageTable(names, whenEmpty) {
       const [keyspace, rates] = [known.get(name), usage.get(name)];
       const finding = keyspace && findingsOfKeyspace(keyspace)[0];
       return [keyspaceLink(name), keyspace?.database, keyspace && kindOf(keyspace),
-        bytes(keyspace?.shards ? keyspace.bytes : null),
+        bytes(sizeOf(keyspace)),
         ...COLUMNS.map(([, textOf]) => rates ? textOf(rates) : "–"),
         finding ? badge(finding.kind.replaceAll("_", " "), finding.severity) :
-          keyspace?.move && badge("moving", "moving")];
+          keyspace?.move?.target && badge(`converting to ${keyspace.move.target}`, "moving")];
     }), whenEmpty);
 }
