@@ -29,7 +29,10 @@ function analyse(docs, line) {
   return {command, suggestions: [...names, ...tokens].slice(0, SUGGESTIONS_MAX)};
 }
 
-/** @param {HTMLTextAreaElement} input @param {string[]} unusable Commands that are not suggested. */
+/**
+ * @param {HTMLTextAreaElement} input
+ * @param {string[]} unusable Commands that are not suggested.
+ */
 export function completion(input, unusable) {
   const root = stack();
   /** @type {CommandDoc[]} */

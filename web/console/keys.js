@@ -47,8 +47,8 @@ let lastSearch = [];
 export function keysPage(...parts) {
   const initial = parts[0] ? parts : lastSearch;
   const database = databaseField(initial[0]);
-  const pattern = h("input", {class: "grow mono", placeholder: "A prefix, or a pattern such as *:eu",
-    "aria-label": "Pattern", value: initial[1]});
+  const pattern = h("input", {class: "grow mono", "aria-label": "Pattern", value: initial[1],
+    placeholder: "A prefix, or a pattern such as *:eu"});
   const type = selection("Type", ["", "string", ...Object.keys(COLLECTIONS)]
     .map((name) => [name, name || "All types"]));
   const separator = selection("View",
