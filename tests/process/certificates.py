@@ -45,7 +45,8 @@ class Certificate:
 class Authority(Certificate):
     """A CA in a test folder. It is self-signed unless another CA is `above` it."""
 
-    def __init__(self, folder: pathlib.Path, name: str, above: "Authority | None" = None) -> None:
+    def __init__(self, folder: pathlib.Path, name: str, above: "Authority | None" = None,
+                 days: int = 365) -> None:
         if shutil.which("openssl") is None:
             skip("the command openssl is not installed")
         super().__init__(folder / name)
@@ -56,9 +57,9 @@ class Authority(Certificate):
         self.settings = records / "settings"
         self.settings.write_text(SETTINGS.format(records=records))
         if above is None:
-            _request(self, name, [FOR_SIGNING], "-x509", "-days", "365", "-out", str(self.cert))
+            _request(self, name, [FOR_SIGNING], "-x509", "-days", str(days), "-out", str(self.cert))
         else:
-            above._sign(self, name, [FOR_SIGNING, "basicConstraints=critical,CA:true"], -2, 365)
+            above._sign(self, name, [FOR_SIGNING, "basicConstraints=critical,CA:true"], -2, days)
 
     def issue(self, name: str, *alternative: str, days: int = 90, from_day: int = -2,
               purpose: str = "", common_name: str = "") -> Certificate:

@@ -6,9 +6,9 @@ import pathlib
 import ssl
 import warnings
 
-from certificates import Authority
+from certificates import Authority, Certificate
 from harness import Cluster, Redis, free_ports
-from peer_tls_test import shown
+from peer_tls_test import shown, write
 from tls_caller import Caller, expect_line, read_files_again, writes
 
 
@@ -82,6 +82,58 @@ def check_server_names(node, port, own):
         assert not Caller(None, server_name=name).is_served(port)
 
 
+def presenting(certificate, *chain):
+    certificate.cert.write_text("".join(each.cert.read_text() for each in (certificate, *chain)))
+    return Caller(certificate)
+
+
+def check_partial_chain():
+    """The CA file has no root. Trust then begins at the highest CA in the file."""
+    with Cluster(2) as cluster:
+        node, (port,) = cluster.nodes[0], free_ports(1)
+        root = Authority(pathlib.Path(cluster.folder), "root")
+        own, sibling = (Authority(root.folder, name, above=root) for name in ("own", "sibling"))
+        own_text, trusted = own.cert.read_text(), Certificate(root.folder / "trusted")
+
+        def trust(*texts):
+            trusted.cert.write_text("".join(texts))
+            read_files_again(node)
+
+        trusted.cert.write_text(own_text)
+        node.flags += ["--redis-tls", f"127.0.0.1:{port}"]
+        for each in cluster.nodes:
+            each.flags += shown(own.issue(each.name, f"DNS:{each.name}"), trusted, "on")
+            each.start()
+        cluster.wait_for_leader()
+        write(node, "needs", "both nodes")
+        app = presenting(own.issue("app", purpose="clientAuth"), own, root)
+        assert app.is_served(port)
+        start = len(node.output())
+        assert not app.is_served(node.peer)
+        expect_line(node, start, "is for clients")
+        expect_refusal(node, port, presenting(sibling.issue("other"), sibling, root), "self-signed")
+        (root.folder / "copy").mkdir()
+        namesake = Authority(root.folder / "copy", "own", above=root)
+        assert not Caller(namesake.issue("forged")).is_served(port)
+
+        stolen = own.issue("stolen")
+        trust(own_text, own.revoke(stolen), root.revoke(sibling))
+        expect_refusal(node, port, Caller(stolen), "certificate revoked")
+        assert app.is_served(port)
+        lower = Authority(root.folder, "lower", above=own)
+        trust(own_text, lower.cert.read_text(), own.revoke(lower))
+        assert not Caller(lower.issue("below")).is_served(port)
+        revoked = root.revoke(own)
+        for root_text in ("", root.cert.read_text()):
+            trust(root_text, own_text, revoked)
+            assert not app.is_served(port), "its authority is revoked"
+        expired = Authority(root.folder, "expired", above=root, days=-1)
+        trust(expired.cert.read_text())
+        assert not Caller(expired.issue("late")).is_served(port)
+        trust(own_text)
+        assert app.is_served(port)
+
+
 def main():
     with Cluster(1) as cluster:
         node, (port,) = cluster.nodes[0], free_ports(1)
@@ -95,6 +147,7 @@ def main():
         check_server_names(node, port, own)
         check_revoked(node, port, authority)
         check_chain(node, port, authority)
+    check_partial_chain()
     print("ok")
 
 

@@ -36,15 +36,67 @@ base::Status check_readable(const NamedFile& file) {
   return {};
 }
 
-// Revocation checks are soft-fail: a CA with a missing or expired CRL must not stop a node.
-int verify_callback(int is_good, X509_STORE_CTX* chain) {
-  const int error = X509_STORE_CTX_get_error(chain);
-  if (is_good == 0 &&
-      (error == X509_V_ERR_UNABLE_TO_GET_CRL || error == X509_V_ERR_CRL_HAS_EXPIRED)) {
-    X509_STORE_CTX_set_error(chain, X509_V_OK);
-    return 1;
+// Whether a CRL in the CA file lists the certificate. The file is trusted, so the CRL counts even
+// if the key that signed it is unknown.
+bool is_listed(X509_STORE_CTX& chain, X509& certificate) {
+  STACK_OF(X509_CRL)* const lists =
+      X509_STORE_CTX_get1_crls(&chain, X509_get_issuer_name(&certificate));
+  bool is_found = false;
+  for (int i = 0; i < sk_X509_CRL_num(lists) && !is_found; ++i) {
+    X509_REVOKED* entry = nullptr;
+    is_found = X509_CRL_get0_by_cert(sk_X509_CRL_value(lists, i), &entry, &certificate) == 1;
   }
-  return is_good;
+  sk_X509_CRL_pop_free(lists, &X509_CRL_free);
+  return is_found;
+}
+
+// The certificate under examination, if it is a trusted intermediate CA at the top of the chain.
+X509* intermediate_anchor(X509_STORE_CTX& chain) {
+  const int depth = X509_STORE_CTX_get_error_depth(&chain);
+  X509* const current = X509_STORE_CTX_get_current_cert(&chain);
+  const bool is_trusted_top = depth == sk_X509_num(X509_STORE_CTX_get0_chain(&chain)) - 1 &&
+                              depth >= X509_STORE_CTX_get_num_untrusted(&chain);
+  return is_trusted_top && X509_self_signed(current, 0) == 0 ? current : nullptr;
+}
+
+// OpenSSL checks neither the dates nor the revocation of an anchor whose issuer it lacks.
+int error_of_anchor(X509_STORE_CTX& chain, X509& anchor) {
+  if (X509_cmp_current_time(X509_get0_notBefore(&anchor)) >= 0) {
+    return X509_V_ERR_CERT_NOT_YET_VALID;
+  }
+  if (X509_cmp_current_time(X509_get0_notAfter(&anchor)) <= 0) {
+    return X509_V_ERR_CERT_HAS_EXPIRED;
+  }
+  return is_listed(chain, anchor) ? X509_V_ERR_CERT_REVOKED : X509_V_OK;
+}
+
+// A chain may end at the highest trusted CA, even if that is no root. X509_V_FLAG_PARTIAL_CHAIN
+// would end it at the lowest, and so ignore the CRLs of the CAs above.
+int verify_callback(int is_good, X509_STORE_CTX* chain) {
+  if (is_good != 0) {
+    return is_good;
+  }
+  int error = X509_STORE_CTX_get_error(chain);
+  switch (error) {
+    // Revocation checks are soft-fail: a CA with a missing or expired CRL must not stop a node.
+    case X509_V_ERR_UNABLE_TO_GET_CRL:
+    case X509_V_ERR_CRL_HAS_EXPIRED:
+      error = X509_V_OK;
+      break;
+    case X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT:
+    // OpenSSL may try the anchor's own key on a CRL of the absent issuer.
+    case X509_V_ERR_CRL_SIGNATURE_FAILURE:
+    case X509_V_ERR_KEYUSAGE_NO_CRL_SIGN:
+      if (X509* const anchor = intermediate_anchor(*chain); anchor != nullptr) {
+        error = error_of_anchor(*chain, *anchor);
+        ERR_clear_error();  // the failed signature check would otherwise end the handshake
+      }
+      break;
+    default:
+      return 0;
+  }
+  X509_STORE_CTX_set_error(chain, error);
+  return error == X509_V_OK ? 1 : 0;
 }
 
 int refuse_passphrase(char* /*room*/, int /*size*/, int /*for_writing*/, void* /*data*/) {
