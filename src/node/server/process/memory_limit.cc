@@ -74,13 +74,24 @@ void install_crash_handler(int signal) {
 
 }  // namespace
 
-// Without a limit, version 2 has "max".
+// Without a limit, version 2 has "max". Above memory.high, the kernel throttles the process.
 std::optional<std::uint64_t> cgroup_memory_limit(const std::string& root) {
   std::optional<std::uint64_t> lowest;
+  const auto read_limit = [&lowest](std::ifstream& file) {
+    if (std::uint64_t limit = 0; file >> limit) {
+      lowest = std::min(lowest.value_or(limit), limit);
+    }
+  };
   for (const std::filesystem::path& folder : cgroup_folders(root, "memory")) {
-    for (const char* file : {"memory.max", "memory.limit_in_bytes"}) {
-      if (std::uint64_t limit = 0; std::ifstream(folder / file) >> limit) {
-        lowest = std::min(lowest.value_or(limit), limit);
+    for (const char* name : {"memory.max", "memory.high", "memory.limit_in_bytes"}) {
+      std::ifstream file(folder / name);
+      read_limit(file);
+    }
+    // In version 1, this covers the ancestors that a container cannot see.
+    std::ifstream statistics(folder / "memory.stat");
+    for (std::string word; statistics >> word;) {
+      if (word == "hierarchical_memory_limit") {
+        read_limit(statistics);
       }
     }
   }

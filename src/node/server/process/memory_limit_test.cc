@@ -41,6 +41,24 @@ TEST_F(CgroupLimit, IsTheLowestOfAGroupAndItsAncestors) {
   EXPECT_EQ(cgroup_memory_limit(root), 1000U);
 }
 
+TEST_F(CgroupLimit, IsTheLowerOfTheThrottlingLimitAndTheHardLimit) {
+  write("/proc/self/cgroup", "0::/system.slice/ostraka.service\n");
+  write("/sys/fs/cgroup/system.slice/ostraka.service/memory.high", "max\n");
+  write("/sys/fs/cgroup/system.slice/ostraka.service/memory.max", "3000\n");
+  EXPECT_EQ(cgroup_memory_limit(root), 3000U);
+  write("/sys/fs/cgroup/system.slice/memory.high", "2000\n");
+  EXPECT_EQ(cgroup_memory_limit(root), 2000U);
+  write("/sys/fs/cgroup/system.slice/ostraka.service/memory.max", "1000\n");
+  EXPECT_EQ(cgroup_memory_limit(root), 1000U);
+}
+
+TEST_F(CgroupLimit, IncludesTheAncestorsThatAVersionOneContainerCannotSee) {
+  write("/proc/self/cgroup", "4:memory:/task/container\n");
+  write("/sys/fs/cgroup/memory/memory.limit_in_bytes", "9223372036854771712\n");
+  write("/sys/fs/cgroup/memory/memory.stat", "rss 7\nhierarchical_memory_limit 3000\nswap 0\n");
+  EXPECT_EQ(cgroup_memory_limit(root), 3000U);
+}
+
 TEST_F(CgroupLimit, IsFoundAtTheMountPointOfAVersionOneContainer) {
   write("/proc/self/cgroup", "5:cpu,cpuacct:/docker/1\n4:memory:/docker/1\n0::/\n");
   write("/sys/fs/cgroup/memory/memory.limit_in_bytes", "3000\n");
