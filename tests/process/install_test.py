@@ -34,6 +34,7 @@ def check_units(root, program):
                        "ProtectSystem=strict", "ExecReload=", "StateDirectory=ostraka",
                        "LimitNICE=+0", *own):
             assert needed in unit, f"{name}: {needed} is missing"
+        assert "StartLimitIntervalSec=0" in unit.partition("[Service]")[0], name
 
 
 def check_completion(root, program):

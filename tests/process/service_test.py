@@ -21,12 +21,14 @@ class Manager:
         self.socket.settimeout(HANG_SECONDS)
 
     def wait_for(self, wanted):
-        """Returns the first message with this assignment, skipping watchdog messages."""
+        """Returns the first message with this assignment, skipping keep-alive messages."""
         while True:
             lines = self.socket.recv(4096).decode().split("\n")
             if wanted in lines:
                 return lines
-            assert lines == ["WATCHDOG=1"], f"{lines} instead of {wanted}"
+            is_extension = lines[0].startswith("EXTEND_TIMEOUT_USEC=")
+            assert lines == ["WATCHDOG=1"] or (is_extension and wanted == "READY=1"), \
+                f"{lines} instead of {wanted}"
 
 
 def accepts(node, password):
@@ -113,6 +115,25 @@ def check_life(cluster, address):
     assert node.process.wait(HANG_SECONDS) == 0, node.last_line()
 
 
+def check_long_start():
+    """A node that waits for its cluster keeps extending the start timeout."""
+    with Cluster(2) as cluster:
+        node, absent = cluster.nodes
+        address = os.path.join(cluster.folder, "notify")
+        manager = Manager(address)
+        node.prefix = ["env", f"NOTIFY_SOCKET={address}"]
+        node.flags = ["--peer", f"127.0.0.1:{node.peer}", "--join", f"127.0.0.1:{absent.peer}"]
+        node.start(wait=False)
+        for _ in range(2):
+            name, _, microseconds = manager.wait_for("STATUS=starting")[0].partition("=")
+            assert name == "EXTEND_TIMEOUT_USEC" and int(microseconds) > 90e6
+        absent.flags = ["--peer", f"127.0.0.1:{absent.peer}"]
+        absent.start()
+        manager.wait_for("READY=1")
+        node.process.terminate()
+        manager.wait_for("STOPPING=1")
+
+
 def check_environment(cluster):
     """The password comes from the environment, which the process list does not show."""
     node = cluster.nodes[0]
@@ -136,6 +157,7 @@ def main():
         check_life(cluster, os.path.join(cluster.folder, "notify"))
         check_life(cluster, b"\0ostraka-test-%d" % os.getpid())
         check_environment(cluster)
+    check_long_start()
     print("ok")
 
 

@@ -17,6 +17,9 @@ namespace ostraka::server {
 namespace {
 
 constexpr base::Duration kRetry = base::Duration::milliseconds(50);
+constexpr base::Duration kExtensionInterval = base::Duration::seconds(1);
+// The event loop cannot renew an extension while the node opens its log and its storage engine.
+constexpr std::int64_t kExtensionMicroseconds = std::int64_t{3600} * 1'000'000;
 
 std::string variable(const char* name) {
   const char* value = std::getenv(name);
@@ -41,6 +44,8 @@ ServiceManager::ServiceManager(port::Executor& executor, node::Log& log)
   retry_ = executor_.make_timer([this] { send_waiting(); });
   open(path);
   start_watchdog();
+  starting_ = executor_.make_timer([this] { extend_start(); });
+  extend_start();
 }
 
 ServiceManager::~ServiceManager() {
@@ -85,7 +90,16 @@ void ServiceManager::start_watchdog() {
   alive_->arm(executor_.now() + watchdog_);
 }
 
+// A replay or a wait for other nodes has no time limit, and a restart would only begin it again.
+void ServiceManager::extend_start() {
+  starting_->arm(executor_.now() + kExtensionInterval);
+  if (waiting_.empty()) {
+    notify(fmt::format("EXTEND_TIMEOUT_USEC={}\nSTATUS=starting", kExtensionMicroseconds));
+  }
+}
+
 void ServiceManager::ready(std::string_view status) {
+  starting_.reset();
   notify(fmt::format("READY=1\nSTATUS={}", status));
 }
 
@@ -93,7 +107,10 @@ void ServiceManager::reloading() {
   notify(fmt::format("RELOADING=1\nMONOTONIC_USEC={}", executor_.now().as_nanoseconds() / 1000));
 }
 
-void ServiceManager::stopping() { notify("STOPPING=1\nSTATUS=stopping"); }
+void ServiceManager::stopping() {
+  starting_.reset();  // it would extend the stop timeout
+  notify("STOPPING=1\nSTATUS=stopping");
+}
 
 void ServiceManager::notify(std::string message) {
   if (socket_ < 0) {

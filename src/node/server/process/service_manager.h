@@ -21,7 +21,8 @@ namespace ostraka::server {
 
 class ServiceManager {
  public:
-  // Reads NOTIFY_SOCKET, WATCHDOG_USEC and WATCHDOG_PID.
+  // Reads NOTIFY_SOCKET, WATCHDOG_USEC and WATCHDOG_PID. Extends the start timeout until ready() or
+  // stopping().
   ServiceManager(port::Executor& executor, node::Log& log);
   ~ServiceManager();
   ServiceManager(const ServiceManager&) = delete;
@@ -35,6 +36,7 @@ class ServiceManager {
  private:
   void open(const std::string& path);
   void start_watchdog();
+  void extend_start();
   void notify(std::string message);
   void send_waiting();
 
@@ -43,10 +45,11 @@ class ServiceManager {
   int socket_ = -1;  // -1: no service manager
   sockaddr_un address_ = {};
   socklen_t address_length_ = 0;
-  std::deque<std::string> waiting_;  // bounded: state changes and one watchdog ping
+  std::deque<std::string> waiting_;  // bounded: state changes and one periodic message
   base::Duration watchdog_;          // the interval of watchdog pings; zero: disabled
   std::unique_ptr<port::Timer> retry_;
   std::unique_ptr<port::Timer> alive_;
+  std::unique_ptr<port::Timer> starting_;
 };
 
 }  // namespace ostraka::server
