@@ -26,10 +26,10 @@ struct S3Environment {
 };
 [[nodiscard]] S3Environment process_environment(base::Duration command_limit);
 
-// The sections of ~/.aws/config or ~/.aws/credentials. Nested settings are skipped.
+// A nested setting has a name such as "s3.addressing_style", and a setting from the profile's
+// section of services a name such as "services.s3.endpoint_url".
 using Profile = std::map<std::string, std::string>;
-[[nodiscard]] base::Result<std::map<std::string, Profile>> parse_profiles(std::string_view bytes);
-// The profile that AWS_PROFILE selects, from both files.
+// The selected profile, from ~/.aws/credentials and ~/.aws/config. Its keys come from one file.
 [[nodiscard]] base::Result<Profile> read_profile(const S3Environment& environment);
 
 // Helpers for reading settings.
@@ -46,7 +46,15 @@ struct Endpoint {
 };
 // `what` names the setting in the error.
 [[nodiscard]] base::Result<Endpoint> parse_endpoint(std::string_view url, std::string_view what);
-// The host of a service at AWS.
-[[nodiscard]] std::string aws_host(std::string_view service, const std::string& region);
+// The URL that the user has set for the service "s3" or "sts". Empty: the service at AWS.
+[[nodiscard]] base::Result<std::string> configured_url(const S3Environment& environment,
+                                                       Profile& profile,
+                                                       const std::string& service);
+// The host of the service "s3", "s3-accelerate" or "sts" at AWS.
+[[nodiscard]] base::Result<std::string> aws_host(const S3Environment& environment, Profile& profile,
+                                                 const std::string& service,
+                                                 const std::string& region);
+// Whether a setting has the value "true", in any case.
+[[nodiscard]] bool is_true(std::string_view value);
 
 }  // namespace ostraka::object_store

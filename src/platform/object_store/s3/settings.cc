@@ -6,7 +6,6 @@
 
 #include <algorithm>
 #include <charconv>
-#include <utility>
 
 namespace ostraka::object_store {
 namespace {
@@ -32,23 +31,33 @@ base::Status parse_location(std::string_view url, S3Settings& out) {
   return {};
 }
 
-// Another endpoint gets the bucket in the path, because most have no DNS name for each bucket. So
-// does a bucket with a dot at AWS, whose certificates cover one label only.
-base::Status choose_endpoint(std::string_view given, S3Settings& out) {
-  out.base_path = "/" + out.bucket;
-  if (given.empty()) {
-    out.scheme = "https";
-    out.host = aws_host("s3", out.region);
-    if (has_only(out.bucket, "-")) {
-      out.host = out.bucket + "." + out.host;
-      out.base_path.clear();
-    }
-    return {};
+// By default, another endpoint gets the bucket in the path, because most have no DNS name for each
+// bucket. So does a bucket that is no label of a host name: certificates cover one label only.
+base::Status choose_endpoint(const S3Environment& environment, Profile& profile, S3Settings& out) {
+  const std::string style = first_of({profile["s3.addressing_style"], "auto"});
+  if (style != "auto" && style != "path" && style != "virtual") {
+    return bad_setting("the AWS profile's 'addressing_style' must be auto, path or virtual");
   }
-  OSTRAKA_ASSIGN(Endpoint endpoint, parse_endpoint(given, "the S3 endpoint"));
-  out.scheme = std::move(endpoint.scheme);
-  out.host = std::move(endpoint.host);
-  out.base_path.insert(0, endpoint.path);
+  OSTRAKA_ASSIGN(const std::string url, configured_url(environment, profile, "s3"));
+  const bool is_label = has_only(out.bucket, "-") && std::ranges::none_of(out.bucket, [](char c) {
+                          return c >= 'A' && c <= 'Z';
+                        });
+  Endpoint endpoint{.scheme = "https", .host = {}, .path = {}};
+  bool is_in_host = false;
+  if (url.empty()) {
+    const bool is_accelerated = is_label && is_true(profile["s3.use_accelerate_endpoint"]);
+    OSTRAKA_ASSIGN(endpoint.host, aws_host(environment, profile,
+                                           is_accelerated ? "s3-accelerate" : "s3", out.region));
+    is_in_host = is_accelerated || (is_label && style != "path");
+  } else {
+    OSTRAKA_ASSIGN(endpoint, parse_endpoint(url, "the S3 endpoint"));
+    const bool is_address = endpoint.host.starts_with('[') ||
+                            endpoint.host.find_first_not_of("0123456789.:") == std::string::npos;
+    is_in_host = is_label && !is_address && style == "virtual";
+  }
+  out.scheme = endpoint.scheme;
+  out.host = is_in_host ? out.bucket + "." + endpoint.host : endpoint.host;
+  out.base_path = is_in_host ? endpoint.path : endpoint.path + "/" + out.bucket;
   return {};
 }
 
@@ -97,12 +106,7 @@ base::Result<S3Settings> resolve_s3_settings(std::string_view url, const S3Envir
   if (!has_only(out.region, "-_")) {
     return bad_setting("the S3 region may have only letters, digits, '-' and '_'");
   }
-  std::string endpoint = first_of({variable("AWS_ENDPOINT_URL_S3"), variable("AWS_ENDPOINT_URL")});
-  // Ignoring that section would send the data to AWS instead of the user's own service.
-  if (endpoint.empty() && profile.contains("services")) {
-    return bad_setting("the AWS profile's 'services' are not supported: set AWS_ENDPOINT_URL_S3");
-  }
-  OSTRAKA_TRY(choose_endpoint(first_of({std::move(endpoint), profile["endpoint_url"]}), out));
+  OSTRAKA_TRY(choose_endpoint(environment, profile, out));
   OSTRAKA_ASSIGN(out.credentials, choose_credential_source(environment, profile, out.region));
   OSTRAKA_TRY(choose_encryption(environment, out));
   OSTRAKA_TRY(choose_storage_class(environment, use, out));

@@ -118,9 +118,10 @@ CredentialSource named(std::string name, CredentialSource source) {
 }
 
 base::Result<S3Credentials> keys_in(Profile profile) {
-  return checked({.access_key = profile["aws_access_key_id"],
-                  .secret_key = profile["aws_secret_access_key"],
-                  .session_token = profile["aws_session_token"]});
+  return checked(
+      {.access_key = profile["aws_access_key_id"],
+       .secret_key = profile["aws_secret_access_key"],
+       .session_token = first_of({profile["aws_session_token"], profile["aws_security_token"]})});
 }
 
 CredentialSource from_files(const S3Environment& environment) {
@@ -158,8 +159,11 @@ base::Result<CredentialSource> from_web_identity(const S3Environment& environmen
   if (form["RoleArn"].empty()) {
     return bad_setting("a web identity token needs AWS_ROLE_ARN, or 'role_arn' in the profile");
   }
-  const std::string url = first_of({variable("AWS_ENDPOINT_URL_STS"), variable("AWS_ENDPOINT_URL"),
-                                    profile["endpoint_url"], "https://" + aws_host("sts", region)});
+  OSTRAKA_ASSIGN(std::string url, configured_url(environment, profile, "sts"));
+  if (url.empty()) {
+    OSTRAKA_ASSIGN(const std::string host, aws_host(environment, profile, "sts", region));
+    url = "https://" + host;
+  }
   OSTRAKA_ASSIGN(const Endpoint endpoint, parse_endpoint(url, "the STS endpoint"));
   return named(
       "STS at " + endpoint.host,
@@ -255,6 +259,19 @@ std::unexpected<base::Error> no_credentials(std::string_view why) {
   return bad_setting(fmt::format("no S3 credentials: {}", why));
 }
 
+// Each of these settings selects an identity that only the AWS tools can obtain.
+base::Status refuse_any_of(const Profile& profile, std::initializer_list<const char*> settings) {
+  for (const char* const setting : settings) {
+    if (profile.contains(setting)) {
+      return no_credentials(fmt::format(
+          "the AWS profile assumes a role or uses single sign-on ('{}'). Use another profile with "
+          "'credential_process = aws configure export-credentials --format process --profile NAME'",
+          setting));
+    }
+  }
+  return {};
+}
+
 }  // namespace
 
 // Unlike in the AWS tools, a profile's keys precede a web identity token. Kubernetes adds the token
@@ -264,14 +281,17 @@ base::Result<CredentialSource> choose_credential_source(const S3Environment& env
                                                         const std::string& region) {
   const auto& variable = environment.variable;
   if (!variable("AWS_ACCESS_KEY_ID").empty() || !variable("AWS_SECRET_ACCESS_KEY").empty()) {
-    const auto keys = checked({.access_key = variable("AWS_ACCESS_KEY_ID"),
-                               .secret_key = variable("AWS_SECRET_ACCESS_KEY"),
-                               .session_token = variable("AWS_SESSION_TOKEN")});
+    const auto keys =
+        checked({.access_key = variable("AWS_ACCESS_KEY_ID"),
+                 .secret_key = variable("AWS_SECRET_ACCESS_KEY"),
+                 .session_token =
+                     first_of({variable("AWS_SESSION_TOKEN"), variable("AWS_SECURITY_TOKEN")})});
     if (!keys.has_value()) {
       return no_credentials("in the AWS_ variables, " + keys.error().context);
     }
     return [keys](HttpClient&) { return keys; };
   }
+  OSTRAKA_TRY(refuse_any_of(profile, {"sso_account_id", "sso_role_name"}));
   // The keys of a profile with a role belong to another identity than the user intends.
   const bool has_role = profile.contains("role_arn");
   if (!has_role && profile.contains("aws_access_key_id")) {
@@ -282,19 +302,15 @@ base::Result<CredentialSource> choose_credential_source(const S3Environment& env
   }
   const std::string token_file =
       first_of({variable("AWS_WEB_IDENTITY_TOKEN_FILE"), profile["web_identity_token_file"]});
-  if (profile.contains("source_profile") || profile.contains("credential_source") ||
-      profile.contains("sso_session") || profile.contains("sso_start_url") ||
-      (has_role && token_file.empty())) {
-    return no_credentials(
-        "the AWS profile assumes a role or uses single sign-on. Use another profile with "
-        "'credential_process = aws configure export-credentials --format process --profile NAME'");
-  }
+  OSTRAKA_TRY(refuse_any_of(profile, {"source_profile", "credential_source"}));
   if (!token_file.empty()) {
     return from_web_identity(environment, profile, region, token_file);
   }
+  OSTRAKA_TRY(refuse_any_of(profile, {"role_arn", "login_session"}));
   if (const std::string& command = profile["credential_process"]; !command.empty()) {
     return from_process(environment, command);
   }
+  OSTRAKA_TRY(refuse_any_of(profile, {"sso_session", "sso_start_url"}));
   const std::string relative = variable("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI");
   if (!relative.empty() && !relative.starts_with('/')) {
     return bad_setting("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI must begin with '/'");

@@ -41,6 +41,7 @@ class CredentialSources : public ::testing::Test {
   const std::string json_ = R"({"AccessKeyId":"id","SecretAccessKey":"secret","Token":"token",)"
                             R"("Expiration":"2027-01-04T10:00:00Z"})";
   const std::string expected_ = "id secret token 2027-01-04T10:00:00.000Z";
+  const std::string keys_ = "aws_access_key_id=a\naws_secret_access_key=b\n";
   ScriptedEnvironment environment_;
   std::map<std::string, std::string>& variables_ = environment_.variables;
   HttpScript script_;
@@ -50,8 +51,9 @@ class CredentialSources : public ::testing::Test {
 TEST_F(CredentialSources, KeysInAFileAreReadAgain) {
   const auto source = choose("aws_access_key_id=a\naws_secret_access_key=b\n");
   EXPECT_EQ(fetch(source), "a b  1970-01-01T00:02:00.000Z");
-  environment_.files["/h/.aws/credentials"] = "[default]\naws_access_key_id=c\naws_session_token=t";
-  EXPECT_THAT(fetch(source), ::testing::StartsWith("c b t"));
+  environment_.files["/h/.aws/credentials"] =
+      "[default]\naws_access_key_id=c\naws_secret_access_key=d\naws_session_token=t";
+  EXPECT_THAT(fetch(source), ::testing::StartsWith("c d t"));
   environment_.files.clear();
   EXPECT_THAT(fetch(source), HasSubstr("no credentials from the AWS profile"));
 }
@@ -66,7 +68,7 @@ TEST_F(CredentialSources, TheFirstConfiguredSourceIsTheOnlyOne) {
   variables_["AWS_WEB_IDENTITY_TOKEN_FILE"] = "/token";
   variables_["AWS_ROLE_ARN"] = "role";
   EXPECT_THAT(fetch(choose(profile)), HasSubstr("from STS"));
-  profile += "aws_access_key_id=a\naws_secret_access_key=b\n";
+  environment_.files["/h/.aws/credentials"] = "[default]\n" + keys_;
   EXPECT_THAT(fetch(choose(profile)), ::testing::StartsWith("a b"));
   EXPECT_EQ(script_.requests.size(), 2U);
 }
@@ -76,6 +78,47 @@ TEST_F(CredentialSources, OtherRolesAndSingleSignOnAreRefused) {
   for (const char* profile : {"role_arn=r\nsource_profile=p", "sso_session=s",
                               "role_arn=r\naws_access_key_id=a\naws_secret_access_key=b"}) {
     EXPECT_THAT(fetch(choose(profile)), HasSubstr("assumes a role or uses single sign-on"));
+  }
+}
+
+TEST_F(CredentialSources, KeysAndTheirTokenComeFromOneFile) {
+  using ::testing::StartsWith;
+  std::string& file = environment_.files["/h/.aws/credentials"];
+  file = "[default]\n" + keys_;
+  EXPECT_THAT(fetch(choose("aws_session_token=old")), StartsWith("a b  "));
+  file = "[default]\naws_session_token=old";
+  EXPECT_THAT(fetch(choose(keys_)), StartsWith("a b  "));
+  EXPECT_THAT(fetch(choose(keys_ + "aws_security_token=t")), StartsWith("a b t "));
+  file = "[default]\naws_access_key_id=c";
+  EXPECT_THAT(fetch(choose(keys_)), HasSubstr("secret key is missing"));
+}
+
+TEST_F(CredentialSources, ALoginIsNeverReplacedByAnotherIdentity) {
+  variables_["AWS_CONTAINER_CREDENTIALS_FULL_URI"] = "http://127.0.0.1:1/";
+  EXPECT_THAT(fetch(choose("login_session=arn:aws:iam::1:user/u")), HasSubstr("'login_session'"));
+  EXPECT_THAT(fetch(choose(keys_ + "login_session=s")), HasSubstr("'login_session'"));
+  environment_.files["/h/.aws/credentials"] = "[default]\n" + keys_;
+  EXPECT_THAT(fetch(choose("login_session=s")), ::testing::StartsWith("a b"));
+  EXPECT_THAT(fetch(choose("sso_session=s\nsso_account_id=1")), HasSubstr("'sso_account_id'"));
+  EXPECT_THAT(script_.requests, ::testing::IsEmpty());
+}
+
+TEST_F(CredentialSources, AProcessPrecedesTheKeysOfTheConfigFileAndMayTakeSeveralLines) {
+  environment_.outputs["get 'a #b' --user=c"] =
+      R"({"Version":1,"AccessKeyId":"id","SecretAccessKey":"secret"})";
+  EXPECT_EQ(fetch(choose(keys_ + "sso_session=s\ncredential_process=get 'a #b'\n  --user=c\n")),
+            "id secret ");
+}
+
+TEST_F(CredentialSources, TheStsEndpointFollowsTheProfile) {
+  environment_.files["/token"] = "t";
+  for (const auto& [profile, host] :
+       {std::pair{"use_fips_endpoint=true", "sts-fips.eu-west-1.amazonaws.com"},
+        {"use_dualstack_endpoint=true", "sts.eu-west-1.api.aws"},
+        {"services=s\n[services s]\nsts=\n endpoint_url=http://127.0.0.1:1", "127.0.0.1:1"}}) {
+    EXPECT_THAT(
+        fetch(choose(std::string("role_arn=r\nweb_identity_token_file=/token\n") + profile)),
+        HasSubstr(std::string("STS at ") + host));
   }
 }
 
