@@ -155,6 +155,8 @@ def check_reader_that_stalls(node: Node) -> None:
     with node.client() as observer:
         observer.insist("SET", "large", value)
         with node.client() as client:
+            client.insist("READONLY", 600_000)  # so that an election refuses none of the reads
+            wait_until(lambda: client.pipeline([("STRLEN", "large")]) == [len(value)], "it is here")
             client.socket.sendall(Redis.encode("GET", "large") * 8)
             wait_until(lambda: unread() > len(value), "the replies are pending")
             assert client.read() == value

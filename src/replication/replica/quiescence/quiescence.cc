@@ -339,7 +339,7 @@ bool Quiescence::is_woken_by(model::NodeId node) const {
 
 // A follower still asks its leader for the read index. It has all committed entries unless the
 // leader is active.
-bool Quiescence::admit_quiesced_read() {
+bool Quiescence::admit_quiesced_read(std::uint32_t operations) {
   if (env_.leases == nullptr || env_.state.leader().is_none() ||
       env_.host.is_silent(env_.state.leader())) {
     return false;
@@ -349,7 +349,8 @@ bool Quiescence::admit_quiesced_read() {
     reads_since_ = sample.now;
     quiesced_reads_ = 0;
   }
-  if (++quiesced_reads_ > kQuiescedReadsMax) {
+  quiesced_reads_ += std::min(operations, kQuiescedReadsMax + 1);
+  if (quiesced_reads_ > kQuiescedReadsMax) {
     return false;
   }
   // Expiry depends on the log time, which follows a clock step only after a quorum confirms it.

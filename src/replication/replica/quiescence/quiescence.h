@@ -116,7 +116,7 @@ class Quiescence {
   [[nodiscard]] bool is_woken_by(model::NodeId node) const;
 
   // Counts a read of a quiesced replica. Returns whether it can be served without waking.
-  [[nodiscard]] bool admit_quiesced_read();
+  [[nodiscard]] bool admit_quiesced_read(std::uint32_t operations);
   // A follower's request for the commit index counts as a use of the shard.
   void count_read_index_request() { ++read_index_requests_; }
   // The next read is a change stream's poll, which does not count as use of the shard.

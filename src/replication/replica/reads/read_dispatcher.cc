@@ -35,7 +35,10 @@ void ReadDispatcher::read(Read& read) const {
     env_.quiescence.count_poll();
   }
   if (env_.quiescence.is_quiesced() && read.kind != ReadKind::stale) {
-    if (codec::is_script_stop(read.command.view()) || !env_.quiescence.admit_quiesced_read()) {
+    // A pipeline of reads arrives as one command.
+    const std::uint32_t operations = codec::CommandReader(read.command.view()).operation_count();
+    if (codec::is_script_stop(read.command.view()) ||
+        !env_.quiescence.admit_quiesced_read(operations)) {
       env_.quiescence.wake({});
     } else if (env_.state.leads()) {
       env_.reads.quiesced(read);
@@ -76,7 +79,7 @@ void ReadDispatcher::on_request(model::NodeId from, base::ByteView body) const {
   }
   if (request->kind == ReadIndexKind::commit_index) {
     if (env_.quiescence.is_quiesced() && env_.state.leads() &&
-        env_.quiescence.admit_quiesced_read()) {
+        env_.quiescence.admit_quiesced_read(1)) {
       env_.reads.remote_quiesced(from, request->ticket);
       return;
     }

@@ -98,6 +98,20 @@ TEST_P(QuiescedReads, WakeItWhenTheyAreMany) {
   EXPECT_FALSE(shard.replica(shard.leader).quiesced());
 }
 
+// A pipeline of reads arrives as one command. A quiesced shard reports no load, and never splits.
+TEST_P(QuiescedReads, WakeItWhenManyShareOneCommand) {
+  QuiescedReplica shard(GetParam());
+  codec::CommandBuilder pipeline;
+  for (int i = 0; i < 200; ++i) {
+    pipeline.add({.code = codec::OpCode::get, .keyspace = model::KeyspaceId(2), .key = "k"});
+  }
+  replica::testing::TestRead read;
+  read.command = base::Buffer::take(pipeline.take());
+  shard.replica(shard.leader).read(read);
+  ASSERT_TRUE(shard.cluster.run_until([&read] { return read.done; }));
+  EXPECT_FALSE(shard.replica(shard.leader).quiesced());
+}
+
 TEST_P(QuiescedReads, DoNotCountOnClocksThatRunAway) {
   QuiescedReplica shard(GetParam());
   shard.cluster.machine(shard.leader).clock.set_rate(shard.cluster.scheduler().now(), 995);
