@@ -154,6 +154,27 @@ TEST(StoreCluster, ASnapshotArrivesWhoseExportTakesLongerThanAReceiverMayBeSilen
   EXPECT_EQ(cluster.machine(follower).process->store->status().snapshots_installed, 1U);
 }
 
+// Otherwise the stream would occupy one of the receiver's few places until the connection breaks.
+TEST(StoreCluster, AReceiverLearnsThatItsSnapshotWasAbandoned) {
+  Cluster cluster(small_log());
+  ASSERT_TRUE(cluster.elect());
+  const model::NodeId leader = cluster.leader();
+  const model::NodeId follower = follower_of(cluster);
+  cluster.isolate(follower);
+  cluster.run(base::Duration::seconds(1));
+  put_many(cluster, "k", 100, 5000);
+  cluster.run(base::Duration::seconds(2));
+  cluster.heal();
+  cluster.cut(follower, model::NodeId(6 - leader.value() - follower.value()));
+  const Store& receiver = *cluster.machine(follower).process->store;
+  ASSERT_TRUE(cluster.run_until([&] { return receiver.status().snapshots_receiving == 1; }));
+  ASSERT_TRUE(cluster.machine(leader)
+                  .process->store->quarantine(kShard, cluster.replica(leader)->applied(), "a test")
+                  .has_value());
+  EXPECT_TRUE(cluster.run_until([&] { return receiver.status().snapshots_receiving == 0; }));
+  EXPECT_EQ(receiver.status().snapshots_installed, 0U);
+}
+
 // A follower that is `shard_kb` behind receives a snapshot whose export takes ten seconds, while
 // clients write `written_kb`. Returns the number of snapshots that it needs to catch up.
 std::uint64_t snapshots_under_load(int shard_kb, int written_kb) {

@@ -67,6 +67,18 @@ std::string unsettled_meta_shard(World& cluster) {
   return {};
 }
 
+// A stream that its sender has abandoned would keep other snapshots from the node.
+std::string unfinished_snapshot(World& cluster) {
+  for (const std::string& name : cluster.names()) {
+    node::Node* const node = cluster.machine(name).node();
+    if (node != nullptr && node->store() != nullptr &&
+        node->store()->status().snapshots_receiving != 0) {
+      return name + " still receives a snapshot";
+    }
+  }
+  return {};
+}
+
 // `first_seen` has the time at which a poll first saw each transaction.
 void check_lock_ages(World& cluster, std::map<std::string, base::Instant>& first_seen) {
   ShardInspector& inspector = cluster.shard_inspector();
@@ -99,6 +111,8 @@ void check_quiet_end(World& cluster) {
   expect_within(cluster, is_linked ? kLinksPauseWithin : kMetaShardSettlesWithin, "",
                 [&cluster] { return unsettled_meta_shard(cluster); });
   await_settled_shards(cluster);
+  expect_within(cluster, kShardsSettleWithin, "",
+                [&cluster] { return unfinished_snapshot(cluster); });
   std::map<std::string, base::Instant> first_seen;
   expect_within(cluster, is_linked ? kLinksDrainWithin : Duration(), "I-X7: ", [&] {
     check_lock_ages(cluster, first_seen);

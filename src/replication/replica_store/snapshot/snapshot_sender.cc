@@ -214,6 +214,7 @@ void SnapshotSender::on_disconnected(model::NodeId peer) {
   for (const std::uint64_t id : broken) {
     finish(id, base::fail(base::ErrorCode::connection_closed));
   }
+  std::erase_if(abandoned_, [peer](const Abandoned& each) { return each.to == peer; });
 }
 
 void SnapshotSender::forget(model::ShardId shard) {
@@ -487,7 +488,22 @@ void SnapshotSender::send_pending(Transfer& transfer) {
   pump(transfer);
 }
 
+// A chunk out of sequence makes the receiver drop the transfer.
+void SnapshotSender::announce_abandoned() {
+  std::erase_if(abandoned_, [this](const Abandoned& each) {
+    SnapshotChunk chunk;
+    chunk.kind = ChunkKind::end;
+    chunk.transfer = each.transfer;
+    chunk.sequence = UINT64_MAX;
+    std::string frame;
+    encode(chunk, frame);
+    return context_.environment().transport.send_frame(
+        each.to, peer::Channel::bulk, peer::FrameType::snapshot_chunk, each.shard, frame);
+  });
+}
+
 void SnapshotSender::on_timer() {
+  announce_abandoned();
   const base::Instant now = context_.environment().executor.now();
   std::vector<std::uint64_t> late;
   std::vector<std::uint64_t> ids;
@@ -509,7 +525,7 @@ void SnapshotSender::on_timer() {
       pump(*found->second);
     }
   }
-  if (!active_.empty()) {
+  if (!active_.empty() || !abandoned_.empty()) {
     timer_->arm(now + kTimerInterval);
   }
 }
@@ -547,6 +563,9 @@ void SnapshotSender::finish(std::uint64_t id, const base::Status& result) {
   const bool ok = result.has_value();
   note_result(transfer->shard, transfer->to, result);
   sent_ += ok ? 1U : 0U;
+  if (transfer->next_sequence != 0 && !transfer->end_sent) {
+    abandoned_.push_back({.shard = transfer->shard, .to = transfer->to, .transfer = id});
+  }
   if (transfer->exported) {
     remove_files(transfer->work);
   } else {

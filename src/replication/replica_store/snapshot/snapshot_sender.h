@@ -4,7 +4,8 @@
 // A snapshot is sent only if the engine itself holds the announced index and bounds. A window of
 // chunks is in flight, and a blocking job reads the next chunk when the window has room. A broken
 // connection, a rejection or a timeout ends the transfer, and the protocol requests a new snapshot.
-// Only lasting failures are reported. snapshot_receiver.h describes the other side.
+// The receiver is told, because it has no timeout. Only lasting failures are reported.
+// snapshot_receiver.h describes the other side.
 //
 // Bounds: one transfer per shard and peer, and a limited number in total; the others wait.
 // Threads: one reactor.
@@ -59,6 +60,11 @@ class SnapshotSender {
     bool repairs = false;     // requested by the peer; the protocol is not involved
     bool needs_keys = false;  // the peer has refused a snapshot without keys
   };
+  struct Abandoned {
+    model::ShardId shard;
+    model::NodeId to;
+    std::uint64_t transfer = 0;
+  };
   // Consecutive failed attempts.
   struct Failures {
     base::Instant first;  // since the last report
@@ -78,6 +84,7 @@ class SnapshotSender {
   void read_chunk(Transfer& transfer);
   void on_chunk_read(std::uint64_t id);
   void send_pending(Transfer& transfer);
+  void announce_abandoned();
   void on_timer();
   void remove_files(const std::shared_ptr<Work>& work);
   void finish(std::uint64_t id, const base::Status& result);
@@ -86,6 +93,7 @@ class SnapshotSender {
   Context& context_;
   std::map<std::uint64_t, std::unique_ptr<Transfer>> active_;
   std::deque<Wanted> wanted_;
+  std::deque<Abandoned> abandoned_;  // until the transport accepts their last frame
   std::map<std::pair<model::ShardId, model::NodeId>, Failures> failures_;
   std::uint64_t last_id_;
   std::uint64_t sent_ = 0;
