@@ -31,6 +31,7 @@ ostraka_module(
     controller/controller.cc
     controller/lost_shards.cc
     controller/merge_controller.cc
+    controller/failed_transfers.cc
     controller/redundancy.cc
     controller/ring_controller.cc
     controller/manual_placement.cc
@@ -45,6 +46,7 @@ ostraka_module(
     directory/primary_backup_shards.cc
     directory/replication_definition.cc
     directory/reported_bounds.cc
+    directory/restore_loss.cc
     directory/settings_definition.cc
     directory/sites_definition.cc
     directory/zone_definition.cc
@@ -136,6 +138,7 @@ ostraka_module(
     controller/controller.h
     controller/lost_shards.h
     controller/merge_controller.h
+    controller/failed_transfers.h
     controller/redundancy.h
     controller/ring_controller.h
     controller/manual_placement.h
@@ -149,6 +152,7 @@ ostraka_module(
     directory/key_text.h
     directory/change_stream_definition.h
     directory/keyspace_definition.h
+    directory/restore_loss.h
     directory/settings_definition.h
     directory/sites_definition.h
     directory/zone_definition.h

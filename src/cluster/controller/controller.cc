@@ -105,6 +105,7 @@ void Controller::tick() {
     present_.clear();
     hot_since_.clear();
     stuck_.forget();
+    failed_transfers_.forget();
     balancing_ = false;
     parts_.merge_controller.forget();
     return;
@@ -152,6 +153,7 @@ void Controller::work(const ReadDirectory& now) {
   parts_.merge_controller.mark(cluster_info);
   exclude_migrating(cluster_info);
   mark_hot_shards(cluster_info);
+  failed_transfers_.mark(cluster_info, parts_.executor.now());
   std::vector<placement::Step> steps = stuck_.removals(cluster_info, parts_.executor.now());
   const placement::Plan plan = placement::plan(cluster_info, limits);
   balancing_ = plan.balancing;
@@ -393,8 +395,15 @@ void Controller::expect(model::Directory& directory, const Splits& splits,
 
 void Controller::send(const ShardStep& step, const std::string& reason) {
   parts_.log.write(LogLevel::info, reason);
-  ask(step, tasks_.guard([this, reason](const base::Status& done) {
-    if (!done.has_value()) {
+  ask(step, tasks_.guard([this, step, reason](const base::Status& done) {
+    if (step.kind == ShardStepKind::transfer &&
+        failed_transfers_.note(step.shard, step.nodes.front().node, !done.has_value(),
+                               parts_.executor.now())) {
+      parts_.log.write(
+          LogLevel::warning,
+          fmt::format("shard {}: transfers to node {} keep failing: {}", step.shard.value(),
+                      step.nodes.front().node.value(), done.error().to_string()));
+    } else if (!done.has_value()) {
       parts_.log.write(LogLevel::debug, reason + ": not done: " + done.error().to_string());
     }
   }));

@@ -41,6 +41,7 @@
 #include "base/result.h"
 #include "base/time.h"
 #include "cluster/agent/shard_steps.h"
+#include "cluster/controller/failed_transfers.h"
 #include "cluster/controller/manual_placement.h"
 #include "cluster/controller/merge_controller.h"
 #include "cluster/controller/stuck_replicas.h"
@@ -156,6 +157,7 @@ class Controller {
   std::set<std::pair<model::ShardId, model::NodeId>> present_;
   std::map<model::ShardId, base::Instant> hot_since_;
   StuckReplicas stuck_{parts_.reports, parts_.nodes};
+  FailedTransfers failed_transfers_;
   bool balancing_ = false;  // from the last plan
   bool recovering_ = false;
   bool expecting_ = false;  // the directory lists expected children of splits

@@ -195,10 +195,14 @@ class Planner {
                        ? nullptr
                        : balance_.better_leader(shard, policy, voters, limits_.transfers);
                to != nullptr) {
+      if (to->has_unsure_leaders || cluster_.at(shard.leader).has_unsure_leaders) {
+        plan_.balancing = plan_.balancing || cluster_info_.balancing;
+        return;
+      }
       Step step = step_for(shard, StepKind::transfer, "to spread the leaders");
       step.node = to->node->id;
       plan_.balancing = true;
-      change(shard, std::move(step));
+      change(shard, std::move(step), /*balances=*/true);
     } else if (!shard.replicas_in_cooldown) {
       balance_.consider(shard, i, policy, voters);
     }
@@ -247,7 +251,7 @@ class Planner {
   }
 
   // Adds a step that copies no data.
-  void change(const ShardInfo& shard, Step step) {
+  void change(const ShardInfo& shard, Step step, bool balances = false) {
     if (changes_.size() >= limits_.steps) {
       return;
     }
@@ -259,6 +263,9 @@ class Planner {
       }
       ++from.transfers;
       ++to.transfers;
+      if (!balances) {
+        from.has_unsure_leaders = to.has_unsure_leaders = true;
+      }
       cluster_.take(from, leader_amounts(shard));
       cluster_.add(to, leader_amounts(shard));
     }

@@ -7,6 +7,7 @@
 #include <initializer_list>
 #include <string>
 #include <utility>
+#include <vector>
 
 namespace ostraka::placement {
 namespace {
@@ -468,6 +469,33 @@ balancing
 )");
   PlacementSimulator cluster(picture.value(), kSpeed);
   settle(cluster, 20);
+}
+
+TEST(Plan, ATransferThatKeepsFailingMovesNoOtherLeader) {
+  const auto picture = parse_cluster_info(R"(node 1
+node 2
+node 3
+keyspace 65536 orders @db=17 @replicas=3
+shard 2 65536 1* 2 3 @pinned-leader=2
+shard 3 65536 1 2* 3
+shard 4 65536 1* 2 3
+shard 5 65536 1* 2 3
+shard 6 65536 1 2* 3
+shard 7 65536 1 2* 3
+shard 8 65536 1 2 3*
+shard 9 65536 1 2 3*
+shard 10 65536 1 2 3*
+)");
+  PlacementSimulator cluster(picture.value(), kSpeed);
+  std::size_t failed = 0;
+  for (int round = 0; round < 20; ++round) {
+    cluster.cluster_info().shards[0].changing = round % 2 == 1;
+    std::vector<Step> steps = plan(cluster.cluster_info(), {}).steps;
+    failed += std::erase_if(steps, [](const Step& step) { return step.shard.value() == 2; });
+    cluster.carry_out(steps);
+  }
+  EXPECT_EQ(failed, 10U);
+  EXPECT_EQ(cluster.counts().transfers, 0U);
 }
 
 TEST(Plan, ReplacesTwoRemovedVoters) {

@@ -55,6 +55,8 @@ struct NodeLoad {
   std::uint64_t incoming_bytes = 0;
   std::vector<std::uint32_t> domains;  // by label: equal numbers mean equal values
   bool is_witness = false;
+  // `level` anticipates a change of leader that balancing did not choose, and that may never come.
+  bool has_unsure_leaders = false;
 
   // All its replicas must move to other nodes.
   [[nodiscard]] bool is_vacated() const { return node->draining || is_witness; }

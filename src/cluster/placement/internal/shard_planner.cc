@@ -370,6 +370,7 @@ void ShardPlanner::count_as_done(std::vector<ReplicaSlot> slots) {
   cluster_.take(*leaves, replica_amounts(*shard_, leaves == leader_));
   if (leaves == leader_) {
     cluster_.add(*slots.back().place, leader_amounts(*shard_));
+    leaves->has_unsure_leaders = slots.back().place->has_unsure_leaders = true;
   }
 }
 

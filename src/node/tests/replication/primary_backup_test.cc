@@ -5,6 +5,8 @@
 
 #include <gtest/gtest.h>
 
+#include <algorithm>
+#include <memory>
 #include <string>
 #include <tuple>
 
@@ -132,6 +134,37 @@ TEST_F(PrimaryBackupKeyspace, ReportsLostWritesEvenIfTheReplicaWasReplaced) {
   ASSERT_TRUE(file.has_value());
   EXPECT_TRUE(file->contains(R"("key":"counter","number":100)")) << *file;
   EXPECT_TRUE(run_until([&] { return copy(primary) == nullptr; }));
+}
+
+// The node does not count as slow, but its successor takes over before it has stored its epoch.
+TEST_F(PrimaryBackupKeyspace, AChainIsNotHandedAgainAndAgainToANodeThatCannotLead) {
+  start_cluster();
+  create(R"("name":"feed","database":22,"partition":"range","replication":"chain")");
+  ASSERT_TRUE(run_until([this] { return add(0, 22, "k", 1).has_value(); }));
+  const std::size_t slow = replica_node(false);
+  post(0, "shard/transfer",
+       R"({"pin":true,"shard":1000000002,"to":")" + machines_[slow]->name + "\"}");
+  ASSERT_TRUE(run_until([&] { return led(slow) == 1; }));
+  scheduler_.run_until(scheduler_.now() + Duration::seconds(2));
+  Machine* const machine = machines_[slow].get();
+  machine->crash();
+  const auto is_slow = std::make_shared<bool>(true);
+  machine->job_latency = [this, machine, is_slow, slow](unsigned) {
+    return *is_slow && machine->ready && machine->node != nullptr && led(slow) == 1
+               ? Duration::milliseconds(700)
+               : Duration::microseconds(100);
+  };
+  start(slow, member());
+  machine->log.lines.clear();
+  scheduler_.run_until(scheduler_.now() + Duration::seconds(180));
+  const std::size_t attempts = machine->log.count("shard 1000000002: leader in term");
+  EXPECT_GE(attempts, 3U);
+  EXPECT_LE(attempts, 12U);
+  EXPECT_TRUE(std::ranges::any_of(machines_, [](const auto& each) {
+    return each->log.count("shard 1000000002: transfers to node") == 1;
+  }));
+  *is_slow = false;
+  EXPECT_TRUE(run_until([&] { return led(slow) == 1; }, Duration::seconds(310)));
 }
 
 TEST_F(PrimaryBackupKeyspace, OfAChainIsReadAtItsTail) {
