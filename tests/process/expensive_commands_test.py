@@ -1,10 +1,12 @@
-"""No command ends a node. Each command of the command table gets its most expensive arguments
-(expensive_commands.txt) on a small database: alone, repeated in a transaction, and repeated in a
-script. Arguments select the commands to run."""
+"""No command ends or stops a node. Each command of the command table gets its most expensive
+arguments (expensive_commands.txt) on a small database: alone, repeated in a transaction, and
+repeated in a script. Arguments select the commands to run."""
 
 import contextlib
+import multiprocessing
 import pathlib
 import re
+import select
 import sys
 import time
 
@@ -18,6 +20,8 @@ TEMPLATES = 1  # the database from which each case gets its keys
 AMPLIFIED, PLAIN = 1500, 10  # repetitions
 RESIDENT_MEGA_MAX = 2048  # what the node counts as available
 GROWTH_MEGA_MAX = 1000  # for one case; much less than the data that the repetitions ask for
+# Twice the election timeout, because machines differ by that factor.
+TURN_SECONDS_MAX = 1
 # A transaction with a script runs on the leader, by one path for all commands.
 SCRIPTED = (b"GET", b"GETEX", b"COPY", b"COMMAND", b"EVALSHA")
 WORDS_MAX, BYTES_MAX = 30_000, 20 << 20  # of all repetitions
@@ -94,6 +98,23 @@ def restore_keys(node, keys, words):
         assert ask(node, TEMPLATES, ("COPY", key, key, "DB", 0, "REPLACE")) == [1]
 
 
+def watch_turns(port, pid, longest):
+    """Finds the most CPU time that the node's event loop uses without answering a PING."""
+    def cpu_seconds():
+        return int(pathlib.Path(f"/proc/{pid}/schedstat").read_text().split()[0]) / 1e9
+
+    with contextlib.suppress(OSError), Redis(port) as client:
+        while True:
+            client.socket.sendall(Redis.encode("PING"))
+            before = last = cpu_seconds()
+            # A sample counts only if the reply has not arrived after it.
+            while not select.select([client.socket], [], [], 0.005)[0]:
+                longest.value = max(longest.value, last - before)
+                last = cpu_seconds()
+            client.read()
+            time.sleep(0.005)
+
+
 def run_three_ways(node, keys, kind, words, prepare):
     size = sum(map(len, words))
     repeats = max(1, min(AMPLIFIED if kind == "+" else PLAIN, WORDS_MAX // len(words),
@@ -141,6 +162,9 @@ def main():
         node.start()
         wait_for_backups(cluster)
         keys = fill(node)
+        longest = multiprocessing.Value("d")
+        multiprocessing.Process(target=watch_turns, args=(node.redis, node.process.pid, longest),
+                                daemon=True).start()
         script = b"return 1 --" + b"x" * (MEGA - 100)
         writes = {name.upper() for name in re.findall(
             r'^C\(\w+,\s*"([^"|]+)[^"]*",\s*-?\d+,\s*"write', TABLE.read_text(), re.MULTILINE)}
@@ -149,13 +173,15 @@ def main():
         for kind, words in cases:
             if sys.argv[1:] and words[0] not in sys.argv[1:]:
                 continue
-            began = time.monotonic()
+            began, longest.value = time.monotonic(), 0
             if any(word.startswith("SHA") for word in words[1:]):
                 constants["SHA"] = ask(node, 0, ("SCRIPT", "LOAD", script))[0]
             run_three_ways(node, keys, kind, expand(words, constants), words[0] in writes)
             if words[0] == "FLUSHALL":
                 fill(node)
-            print(f"{time.monotonic() - began:5.1f} s {peak_mega(node):5} MB ", *words, flush=True)
+            print(f"{time.monotonic() - began:5.1f} s {peak_mega(node):5} MB",
+                  f"{longest.value:5.2f} s in one turn ", *words, flush=True)
+            assert longest.value < TURN_SECONDS_MAX, words
     print("ok")
 
 

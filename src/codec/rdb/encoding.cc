@@ -19,19 +19,21 @@ constexpr unsigned kInteger16 = 0xc1;
 constexpr unsigned kInteger32 = 0xc2;
 constexpr unsigned kCompressed = 0xc3;
 
-constexpr std::array<std::uint64_t, 256> make_table() {
+// [n][b]: the CRC-64 of the byte b followed by n zero bytes, for slicing-by-8.
+constexpr auto kCrcTables = [] {
   constexpr std::uint64_t kPolynomial = 0x95ac9329ac4bc9b5;
-  std::array<std::uint64_t, 256> table{};
-  for (std::uint64_t i = 0; i < table.size(); ++i) {
-    std::uint64_t value = i;
-    for (int bit = 0; bit < 8; ++bit) {
-      value = (value >> 1U) ^ ((value & 1U) != 0 ? kPolynomial : 0);
+  std::array<std::array<std::uint64_t, 256>, 8> tables{};
+  for (std::uint64_t byte = 0; byte < 256; ++byte) {
+    std::uint64_t value = byte;
+    for (auto& table : tables) {
+      for (int bit = 0; bit < 8; ++bit) {
+        value = (value >> 1U) ^ ((value & 1U) != 0 ? kPolynomial : 0);
+      }
+      table[byte] = value;
     }
-    table[i] = value;
   }
-  return table;
-}
-constexpr auto kTable = make_table();
+  return tables;
+}();
 
 // LibLZF's format: a control byte n below 32 is followed by n + 1 literal bytes; other control
 // bytes start a back reference with a length and a distance.
@@ -50,8 +52,10 @@ std::optional<std::string> decompress(base::ByteView bytes, std::size_t size) {
     if (back > out.size()) {
       return std::nullopt;
     }
-    for (std::size_t i = 0; i < length + 2; ++i) {
-      out.push_back(out[out.size() - back]);  // source and destination may overlap
+    // The source may include the bytes that it produces.
+    const std::size_t source = out.size() - back;
+    for (const std::size_t end = out.size() + length + 2; out.size() < end;) {
+      out.append(out, source, end - out.size());
     }
   }
   return in.ok() && out.size() == size ? std::optional(std::move(out)) : std::nullopt;
@@ -61,8 +65,15 @@ std::optional<std::string> decompress(base::ByteView bytes, std::size_t size) {
 
 std::uint64_t checksum(base::ByteView bytes, std::uint64_t before) {
   std::uint64_t crc = before;
+  for (; bytes.size() >= 8; bytes.remove_prefix(8)) {
+    const std::uint64_t word = std::exchange(crc, 0) ^ base::Reader(bytes).u64();
+#pragma GCC unroll 8
+    for (std::size_t i = 0; i < 8; ++i) {
+      crc ^= kCrcTables[7 - i][(word >> (8 * i)) & 0xffU];
+    }
+  }
   for (const char c : bytes) {
-    crc = kTable[(crc ^ static_cast<unsigned char>(c)) & 0xffU] ^ (crc >> 8U);
+    crc = kCrcTables[0][(crc ^ static_cast<unsigned char>(c)) & 0xffU] ^ (crc >> 8U);
   }
   return crc;
 }

@@ -122,6 +122,50 @@ class LayeredEngine::Batch final : public port::WriteBatch {
   std::string stored_;
 };
 
+class LayeredEngine::Write final : public port::EngineWrite {
+ public:
+  Write(LayeredEngine& engine, port::WriteBatch& batch, bool is_deferred)
+      : engine_(engine),
+        batch_(static_cast<Batch&>(batch)),
+        // Its range deletions would store the new manifest without the log position that it belongs
+        // to.
+        is_refused_(engine.has_unwritten_record_ && !batch_.has_record) {
+    if (is_refused_) {
+      return;
+    }
+    if (!batch_.deleted.empty() && !batch_.erases_shard) {
+      changed_ = engine.record();
+      for (const KeyRange& range : batch_.deleted) {
+        note_deleted(*changed_, range);
+      }
+      batch_.local->put(port::Family::meta, engine.record_key_, encode(*changed_));
+    }
+    deferred_ = is_deferred ? engine.local_.begin_write(*batch_.local) : nullptr;
+  }
+
+  [[nodiscard]] bool done() const override { return deferred_ == nullptr || deferred_->done(); }
+
+  base::Status finish() override {
+    if (is_refused_) {
+      return base::fail(base::ErrorCode::busy, "the manifest is not written yet");
+    }
+    OSTRAKA_TRY(deferred_ != nullptr ? deferred_->finish() : engine_.local_.write(*batch_.local));
+    if (changed_.has_value()) {
+      engine_.adopt(*std::exchange(changed_, std::nullopt));
+    }
+    engine_.has_unwritten_record_ = false;
+    engine_.written_bytes_ += batch_.row_bytes;
+    return {};
+  }
+
+ private:
+  LayeredEngine& engine_;
+  Batch& batch_;
+  const bool is_refused_;
+  std::optional<ManifestRecord> changed_;
+  std::unique_ptr<port::EngineWrite> deferred_;
+};
+
 struct LayeredEngine::Snapshot final : port::EngineSnapshot {
   std::unique_ptr<port::EngineSnapshot> local;
   std::shared_ptr<const Manifest> manifest;
@@ -164,26 +208,11 @@ std::unique_ptr<port::WriteBatch> LayeredEngine::new_batch() {
 }
 
 base::Status LayeredEngine::write(port::WriteBatch& batch) {
-  auto& own = static_cast<Batch&>(batch);
-  // Its range deletions would store the new manifest without the log position that it belongs to.
-  if (has_unwritten_record_ && !own.has_record) {
-    return base::fail(base::ErrorCode::busy, "the manifest is not written yet");
-  }
-  std::optional<ManifestRecord> changed;
-  if (!own.deleted.empty() && !own.erases_shard) {
-    changed = record();
-    for (const KeyRange& range : own.deleted) {
-      note_deleted(*changed, range);
-    }
-    own.local->put(port::Family::meta, record_key_, encode(*changed));
-  }
-  OSTRAKA_TRY(local_.write(*own.local));
-  if (changed.has_value()) {
-    adopt(*std::move(changed));
-  }
-  has_unwritten_record_ = false;
-  written_bytes_ += own.row_bytes;
-  return {};
+  return Write(*this, batch, /*is_deferred=*/false).finish();
+}
+
+std::unique_ptr<port::EngineWrite> LayeredEngine::begin_write(port::WriteBatch& batch) {
+  return std::make_unique<Write>(*this, batch, /*is_deferred=*/true);
 }
 
 void LayeredEngine::note_read_error(const base::Error& error) {
@@ -249,10 +278,6 @@ port::EngineCache* LayeredEngine::cache() {
 std::uint64_t LayeredEngine::approximate_bytes(const port::FamilyRange& range) {
   return is_in_tables(range.family) ? tables::approximate_bytes(*manifest_, key_range_of(range))
                                     : local_.approximate_bytes(range);
-}
-
-std::unique_ptr<port::EngineWrite> LayeredEngine::begin_write(port::WriteBatch& /*batch*/) {
-  use_local_engine();
 }
 
 void LayeredEngine::flush(OnFlushed /*on_flushed*/) { use_local_engine(); }

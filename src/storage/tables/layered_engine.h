@@ -58,11 +58,14 @@ class LayeredEngine final : public port::Engine {
   void set_record(port::WriteBatch& batch, ManifestRecord record);
   // The bytes of all writes so far, also of those that were overwritten.
   [[nodiscard]] std::uint64_t written_bytes() const { return written_bytes_; }
+  [[nodiscard]] bool has_read_error() const { return !read_error_.has_value(); }
   // The first error of a read from the tables since the last call, including not_in_memory.
   [[nodiscard]] base::Status take_read_error() { return std::exchange(read_error_, {}); }
 
   [[nodiscard]] std::unique_ptr<port::WriteBatch> new_batch() override;
   [[nodiscard]] base::Status write(port::WriteBatch& batch) override;
+  // The manifest changes in finish(). Nothing else may be written until then.
+  [[nodiscard]] std::unique_ptr<port::EngineWrite> begin_write(port::WriteBatch& batch) override;
   [[nodiscard]] base::Result<bool> get(port::Family family, base::ByteView key, std::string& value,
                                        const port::EngineSnapshot* snapshot) override;
   [[nodiscard]] std::unique_ptr<port::EngineIterator> iterate(
@@ -73,7 +76,6 @@ class LayeredEngine final : public port::Engine {
   [[nodiscard]] std::uint64_t approximate_bytes(const port::FamilyRange& range) override;
   [[nodiscard]] std::uint64_t epoch() const override { return local_.epoch(); }
 
-  std::unique_ptr<port::EngineWrite> begin_write(port::WriteBatch& batch) override;
   void flush(OnFlushed on_flushed) override;
   base::Result<std::vector<port::TableFile>> export_ranges(
       const port::EngineSnapshot& snapshot, const std::vector<port::FamilyRange>& ranges,
@@ -88,6 +90,7 @@ class LayeredEngine final : public port::Engine {
 
  private:
   class Batch;
+  class Write;
   struct Snapshot;
 
   void adopt(ManifestRecord record);

@@ -94,6 +94,11 @@ void CommandPipeline::render(Slot& slot, const base::Result<base::ByteView>& res
         publish_missed_events(server_.channels, client_.database.number, slot.command.view());
       }
     }
+    // Growing by doubling would copy a huge reply twice, within one turn.
+    constexpr std::size_t kReservedFrom = std::size_t{1} << 20;
+    if (results->size() > kReservedFrom) [[unlikely]] {
+      out.reserve(out.size() + results->size() + (results->size() / 8));
+    }
     codec::ResultReader reader(*results);
     if (slot.render == Render::reply) {
       publish_attached(reader, server_.channels);  // before the reply is started

@@ -88,7 +88,7 @@ base::Status Applier::flush_if_full() {
   if (!state_.buffer.is_write_due()) {
     return {};
   }
-  // A log-only replica of a shard with shared storage has an engine that writes only synchronously.
+  // With shared storage, reads need the manifest that a write stores, so no write stays in flight.
   if (limit == 0 || state_.shared != nullptr) {
     return state_.write();
   }

@@ -66,8 +66,10 @@ void Applier::write_long_entry() {
     }
     return !LongWork::is_stopping() && buffer.wait_for_write().has_value();
   };
-  if (limit != 0 && state_.shared == nullptr &&
-      state_.buffer.waiting_bytes() / kBatchesOfLongWrite > limit && await_write()) {
+  // Only what the engine does not have can be undone.
+  const bool is_undone = state_.shared != nullptr && state_.shared->engine().has_read_error();
+  if (limit != 0 && !is_undone && state_.buffer.waiting_bytes() / kBatchesOfLongWrite > limit &&
+      await_write()) {
     state_.begin_write();
     std::ignore = await_write();
   }

@@ -51,9 +51,9 @@ class LongWork {
       end_slice();
     }
   }
-  // Counts the further steps that reading a large value is worth.
+  // Counts the further steps that reading, writing or returning a large value is worth.
   static void count_bytes(std::size_t bytes) {
-    steps_left_ -= static_cast<std::int64_t>(bytes / kReadBytesPerStep);
+    steps_left_ -= static_cast<std::int64_t>(bytes / kCopiedBytesPerStep);
     if (steps_left_ < 0) [[unlikely]] {
       end_slice();
     }
@@ -136,7 +136,7 @@ class LongWork {
   struct Runner;
   enum class Pace : std::uint8_t { slices, to_end, stopping };
   static constexpr std::int64_t kUnlimited = std::numeric_limits<std::int64_t>::max();
-  static constexpr std::size_t kReadBytesPerStep = 4096;
+  static constexpr std::size_t kCopiedBytesPerStep = 2048;
   // A repeated trial is wasted, so it is longer than a slice.
   static constexpr std::int64_t kSlicesOfTrial = 8;
 

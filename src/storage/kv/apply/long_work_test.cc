@@ -129,6 +129,19 @@ TEST_F(LongWorkTest, AFewReadsOfALargeValueTakeSeveralTurns) {
   EXPECT_GE(catch_up(), 4);
 }
 
+TEST_F(LongWorkTest, ReturningOrCopyingAFewLargeMembersTakesSeveralTurns) {
+  std::string member;
+  codec::append_item(member, std::string(60'000, 'm'));
+  leader_.run(on_set(OpCode::element_put, "large", member));
+  catch_up();
+  const Operation all = members_of("large");
+  leader_.run({all, all, all, all});
+  EXPECT_GE(catch_up(), 4);
+  leader_.run({.code = OpCode::copy, .keyspace = kSpace, .key = "large", .key2 = "copy"});
+  EXPECT_GE(catch_up(), 2);
+  EXPECT_EQ(machine_.state_hash(), leader_.hash());
+}
+
 TEST_F(LongWorkTest, AReloadAtAnyTurnLeavesNoPartOfTheEntry) {
   leader_.run({op(OpCode::increment, "counter"), kCopy});
   for (int turns = 1; machine_.applied() < leader_.last(); turns += 37) {

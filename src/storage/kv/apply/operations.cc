@@ -5,6 +5,7 @@
 #include "codec/command/store_failure.h"
 #include "codec/txn/transaction.h"
 #include "codec/types/collection.h"
+#include "storage/kv/apply/long_work.h"
 #include "storage/kv/apply/memory_limits.h"
 #include "storage/kv/cache/cache_operations.h"
 #include "storage/kv/change_log/change_log_operations.h"
@@ -29,6 +30,17 @@ namespace ostraka::kv {
 
 using codec::Failure;
 using codec::OpCode;
+
+namespace {
+
+// The cluster's own records are read beside suspended work, so their commands are never split.
+void count_result(const codec::Operation& operation, std::size_t bytes) {
+  if (operation.keyspace < model::kPartitionedEnd) {
+    LongWork::count_bytes(bytes);
+  }
+}
+
+}  // namespace
 
 base::Status Operations::execute(std::span<const Operation> operations, model::LogIndex index,
                                  Writer& out) {
@@ -114,6 +126,7 @@ base::Status Operations::perform_metered(const Operation& operation, Writer& out
   cell_bytes_ = 0;
   OSTRAKA_TRY(perform_into(out));
   state_.meter.returned_bytes += out.size() - returned_before;
+  count_result(operation, out.size() - returned_before);
   state_.meter.copied_bytes +=
       static_cast<std::int64_t>(state_.buffer.pending.entry_bytes() - written_before - cell_bytes_);
   return {};
@@ -223,8 +236,11 @@ base::Result<const codec::Operation*> Operations::first_failed_check(
 
 base::Status Operations::read(const Operation& operation, Writer& out) {
   OSTRAKA_ASSERT(codec::is_read(operation.code), "not a read");
-  return refuses_unmergeable(state_, {&operation, 1}, out) ? base::Status()
-                                                           : perform(operation, out);
+  const std::size_t returned_before = out.size();
+  OSTRAKA_TRY(refuses_unmergeable(state_, {&operation, 1}, out) ? base::Status()
+                                                                : perform(operation, out));
+  count_result(operation, out.size() - returned_before);
+  return {};
 }
 
 base::Status Operations::perform(const Operation& operation, Writer& out) {

@@ -1,6 +1,7 @@
 // A shard with shared storage gives the same results as a shard with local storage.
 #include "storage/kv/shared_storage.h"
 
+#include "codec/types/collection.h"
 #include "model/shard_id_ranges.h"
 #include "platform/engine_memory/engine_memory.h"
 #include "platform/sim_ports/sim_executor.h"
@@ -17,6 +18,7 @@
 #include <span>
 #include <string>
 #include <tuple>
+#include <utility>
 #include <vector>
 
 namespace ostraka::kv::testing {
@@ -25,8 +27,10 @@ namespace {
 // Keeps no block that nobody holds, and never prefetches, so most entries are undone at least once.
 class UncachedReplica {
  public:
-  UncachedReplica(sim_ports::SimExecutor& executor, const std::shared_ptr<port::ObjectStore>& store)
+  UncachedReplica(sim_ports::SimExecutor& executor, const std::shared_ptr<port::ObjectStore>& store,
+                  bool yields)
       : executor_(executor),
+        yields_(yields),
         tables_(std::make_shared<tables::TableCache>(
             files_, [store](const std::string&) { return store; },
             tables::Options{.block_bytes = 2048, .memory_cache_bytes = 0, .disk_cache_bytes = 0})) {
@@ -36,15 +40,20 @@ class UncachedReplica {
   // Returns the results of the new entries.
   std::vector<std::string> catch_up(std::span<const port::LogEntry> log) {
     Notification told;
+    told.is_patient = yields_;
     std::vector<std::unique_ptr<port::EngineFetch>> fetches;
     while (machine.applied().value() < log.size()) {
       port::EngineMisses misses;
       const port::EngineCache::TableMissScope scope(&misses);
       const base::Status status = machine.apply(log.subspan(machine.applied().value()), told);
       if (!status.has_value()) {
-        OSTRAKA_ASSERT(status.error().code == base::ErrorCode::not_in_memory, "only a miss fails");
-        ++undone_entries;
-        fetches.push_back(fetcher_.fetch(misses, 0, [] {}));
+        const bool is_suspended = yields_ && status.error().code == base::ErrorCode::busy;
+        OSTRAKA_ASSERT(is_suspended || status.error().code == base::ErrorCode::not_in_memory,
+                       "only a miss fails");
+        undone_entries += is_suspended ? 0 : 1;
+        waits_for_writes += is_suspended && misses.empty() ? 1 : 0;
+        std::erase_if(misses, [](const auto& miss) { return miss.is_pause; });
+        fetches.push_back(misses.empty() ? nullptr : fetcher_.fetch(misses, 0, [] {}));
         drain();
       }
     }
@@ -84,17 +93,20 @@ class UncachedReplica {
   }
 
   sim_ports::SimExecutor& executor_;
+  const bool yields_;
   TestFiles files_;
   std::shared_ptr<tables::TableCache> tables_;
   std::unique_ptr<port::Engine> engine_ = engine_memory::open(files_, executor_, {}).value();
   tables::TableFetcher fetcher_{executor_, tables_, nullptr};
 
  public:
-  StateMachine machine{model::with_shared_storage(model::ShardId(2)),
-                       *engine_,
-                       {},
-                       {.learns_bounds = true, .cache_bytes = 0, .tables = &fetcher_}};
+  StateMachine machine{
+      model::with_shared_storage(model::ShardId(2)),
+      *engine_,
+      {},
+      {.learns_bounds = true, .write_behind_bytes = 1024, .cache_bytes = 0, .tables = &fetcher_}};
   int undone_entries = 0;
+  int waits_for_writes = 0;
 };
 
 class SharedStorageTest : public ::testing::TestWithParam<std::uint64_t> {
@@ -154,8 +166,8 @@ class SharedStorageTest : public ::testing::TestWithParam<std::uint64_t> {
   sim_ports::SimClock clock_;
   sim_ports::SimExecutor executor_{scheduler_, clock_, 1};
   std::shared_ptr<port::ObjectStore> store_ = std::make_shared<sim_ports::SimObjectStore>();
-  UncachedReplica leader_{executor_, store_};
-  UncachedReplica follower_{executor_, store_};
+  UncachedReplica leader_{executor_, store_, /*yields=*/false};
+  UncachedReplica follower_{executor_, store_, /*yields=*/true};
 };
 
 TEST_P(SharedStorageTest, UndoneEntriesLeaveNoTrace) {
@@ -176,6 +188,30 @@ TEST_P(SharedStorageTest, UndoneEntriesLeaveNoTrace) {
 }
 
 INSTANTIATE_TEST_SUITE_P(Seeds, SharedStorageTest, ::testing::Values(1, 2, 3, 4));
+
+TEST_F(SharedStorageTest, ALongEntryIsWrittenOnAnotherThreadTogetherWithItsManifest) {
+  local_.run(on(OpCode::set, "flushed", "old"));
+  commit(upload(leader_));
+  std::string members;
+  for (int i = 0; i < 1000; ++i) {
+    codec::append_item(members, "a member of a set " + std::to_string(i));
+  }
+  Operation add = on(OpCode::element_put, "set", members);
+  add.flags = static_cast<std::uint32_t>(codec::DataType::set);
+  Operation copy = on(OpCode::copy, "set");
+  copy.key2 = "copy";
+  local_.run({on(OpCode::flush_keyspace), add});
+  replicate();
+  EXPECT_GT(std::exchange(follower_.waits_for_writes, 0), 0);
+  EXPECT_EQ(follower_.machine.shared_storage()->engine().record(),
+            leader_.machine.shared_storage()->engine().record());
+  commit(upload(leader_));
+  local_.run(copy);
+  expect_same(on(OpCode::value_of, "copy"));
+  expect_same(on(OpCode::get, "flushed"));
+  EXPECT_GT(follower_.waits_for_writes, 0);
+  EXPECT_EQ(leader_.machine.state_hash(), follower_.machine.state_hash());
+}
 
 TEST_F(SharedStorageTest, ALaterJobFencesAFormerLeader) {
   local_.run(on(OpCode::set, "a", "old"));

@@ -31,19 +31,25 @@ class CountedRows final : public RowIterator {
     count();
     rows_->step();
   }
-  [[nodiscard]] base::ByteView key() const override { return rows_->key(); }
-  [[nodiscard]] base::ByteView value() const override { return rows_->value(); }
+  [[nodiscard]] base::ByteView key() const override { return seen(rows_->key()); }
+  [[nodiscard]] base::ByteView value() const override { return seen(rows_->value()); }
   [[nodiscard]] base::Status status() const override {
     return is_stopped_ ? LongWork::stopped() : rows_->status();
   }
 
  private:
+  base::ByteView seen(base::ByteView bytes) const {
+    seen_bytes_ = std::max(seen_bytes_, bytes.size());
+    return bytes;
+  }
   void count() {
+    LongWork::count_bytes(std::exchange(seen_bytes_, 0));
     LongWork::step();
     is_stopped_ = LongWork::is_stopping();
   }
 
   std::unique_ptr<RowIterator> rows_;
+  mutable std::size_t seen_bytes_ = 0;  // of the current row
   bool is_stopped_ = false;
 };
 
@@ -146,6 +152,7 @@ void Elements::save_old_version(base::ByteView row, bool is_new) {
 
 void Elements::put(base::ByteView row, base::ByteView value, bool is_new) {
   LongWork::step();
+  LongWork::count_bytes(row.size() + value.size());
   if (old_versions_.is_on()) [[unlikely]] {
     save_old_version(row, is_new);
   }
@@ -219,6 +226,7 @@ void Elements::emit(port::WriteBatch& batch) {
       continue;
     }
     if (write.present) {
+      LongWork::count_bytes(row.size() + write.value.size());
       batch.put(kElementFamily, row, write.value);
     } else {
       batch.remove(kElementFamily, row);

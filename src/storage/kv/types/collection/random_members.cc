@@ -1,5 +1,6 @@
 // Implements sample_members(): deterministic random sampling of a collection's members.
 #include "base/prng.h"
+#include "storage/kv/apply/long_work.h"
 #include "storage/kv/apply/operations.h"
 #include "storage/kv/types/collection/collection_operations.h"
 
@@ -18,7 +19,10 @@ constexpr std::size_t kNeighbours = 16;
 
 // Names up to a limit in bytes.
 struct SampledNames {
-  void add(base::ByteView name) { bytes += names.emplace_back(name).size(); }
+  void add(base::ByteView name) {
+    bytes += names.emplace_back(name).size();
+    LongWork::count_bytes(name.size());
+  }
   [[nodiscard]] bool is_full() const { return bytes > bytes_max; }
 
   std::size_t bytes_max = 0;
