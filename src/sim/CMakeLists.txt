@@ -144,6 +144,7 @@ set(scenario_names
     split_under_load
     standby_follow
     standby_leases
+    standby_node_loss
     standby_pending_transaction
     standby_promotion
     standby_recovery
@@ -309,6 +310,7 @@ ostraka_module(
     swarm/draw.cc
     swarm/recovery_drill.cc
     swarm/drill_operator.cc
+    swarm/standby_drill.cc
     swarm/loss_drill.cc
     swarm/member_operator.cc
     swarm/random_operator.cc
@@ -433,6 +435,7 @@ ostraka_module(
     swarm/draw.h
     swarm/recovery_drill.h
     swarm/drill_operator.h
+    swarm/standby_drill.h
     swarm/loss_drill.h
     swarm/member_operator.h
     swarm/random_operator.h

@@ -15,6 +15,7 @@
 #include "sim/swarm/loss_drill.h"
 #include "sim/swarm/random_operator.h"
 #include "sim/swarm/recovery_drill.h"
+#include "sim/swarm/standby_drill.h"
 
 #include <algorithm>
 #include <memory>
@@ -149,17 +150,25 @@ class Run {
       return std::unexpected(*bad_action_);
     }
     quiet_end();
-    if (Parameters more = scenario_.options; take_number(more, "recover", 0) != 0) {
-      internal::run_recovery_drill(world_);
-    } else if (const auto drill = take_number(more, "lose", 0); drill == 1) {
-      internal::run_migration_drill(world_);
-    } else if (drill == 2) {
-      internal::run_placement_drill(world_);
-    }
+    run_drill();
     return result();
   }
 
  private:
+  void run_drill() {
+    Parameters more = scenario_.options;
+    const std::int64_t loss = take_number(more, "lose", 0);
+    if (loss != 0 && internal::standby_cluster_of(world_) != nullptr) {
+      internal::run_standby_drill(world_);
+    } else if (take_number(more, "recover", 0) != 0) {
+      internal::run_recovery_drill(world_);
+    } else if (loss == 1) {
+      internal::run_migration_drill(world_);
+    } else if (loss == 2) {
+      internal::run_placement_drill(world_);
+    }
+  }
+
   void schedule_faults() {
     base::Prng jitter(options_.seed ^ 0x6a6974746572);
     for (const FaultAction& action : scenario_.actions) {

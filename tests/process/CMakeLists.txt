@@ -214,6 +214,8 @@ ostraka_process_test(endpoints)
 ostraka_process_test(export)
 ostraka_process_test(restore_checks)
 ostraka_process_test(restore_closure)
+ostraka_process_test(restore_loss)
+ostraka_full_only(process.restore_loss)
 ostraka_process_test(unreachable)
 ostraka_process_test(import_ends)
 # Simulates a name server that never answers.

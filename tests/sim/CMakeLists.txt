@@ -83,6 +83,10 @@ if(TARGET ostraka AND BUILD_TESTING AND NOT OSTRAKA_FUZZ AND NOT OSTRAKA_SANITIZ
   # The swarm's first seed, which scripts/test runs, happens to draw no standby; two of these do.
   add_test(NAME sim.swarm_standby COMMAND ostraka sim --scenario swarm --seed 11 --runs 5)
   set_tests_properties(sim.swarm_standby PROPERTIES LABELS sim TIMEOUT 600)
+  # The scenario's marks need many seeds.
+  add_test(NAME sim.standby_node_loss COMMAND ostraka sim --scenario standby_node_loss --runs 150)
+  set_tests_properties(sim.standby_node_loss PROPERTIES LABELS sim TIMEOUT 600)
+  ostraka_full_only(sim.standby_node_loss)
   # Shards on other reactors than the store's. The traces must not depend on their addresses.
   foreach(scenario IN ITEMS resharding_random_faults merge_random_faults standby_switchover)
     add_test(NAME sim.reactors.${scenario} COMMAND ${same_trace} ${scenario} --reactors 3)

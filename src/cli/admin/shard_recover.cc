@@ -51,6 +51,10 @@ bool print_lost(const Json& shard) {
         "checkpoint with 'ostraka shard recover --from-store'\n");
     return false;
   }
+  if (shard.contains("advice")) {
+    fmt::print("  no replica is left: start one of these nodes, or {}\n", cell(shard, "advice"));
+    return false;
+  }
   if (replicas.empty()) {
     fmt::print(
         "  no replica is left: start one of these nodes (after 'ostraka recover': with 'ostraka "

@@ -155,7 +155,8 @@ class StandbyCommand final : public Command {
   void declare_exclusions(CLI::App& app) {
     exclude_ = app.add_subcommand("exclude", "Follow without a keyspace, and drop its copy");
     exclude_->footer(
-        "Run it on the standby, in asynchronous mode.\n"
+        "Run it on the standby, in asynchronous mode. On a promoting or fenced cluster, it gives\n"
+        "up a keyspace that has lost a shard.\n"
         "Example: ostraka standby exclude archive --endpoint b1:8379");
     include_ = app.add_subcommand("include", "Copy and follow an excluded keyspace again");
     include_->footer("Example: ostraka standby include archive --endpoint b1:8379");

@@ -114,7 +114,7 @@ class Restore {
     for (const model::KeyspaceRecord& keyspace : there) {
       if (is_etcd(keyspace)) {
         OSTRAKA_TRY(check_etcd_target(keyspace, goes_on));
-      } else {
+      } else if (!is_hidden(keyspace)) {
         databases.insert(keyspace.database);
       }
     }

@@ -3,6 +3,7 @@
 #include "cli/backup/etcd_loader.h"
 #include "cli/backup/restore_outcome.h"
 #include "cli/commands.h"
+#include "cluster/directory/restore_loss.h"
 #include "codec/cluster/directory.h"
 #include "codec/resp/resp_number.h"
 #include "port/chunk_store_keys.h"
@@ -31,6 +32,15 @@ base::Result<std::optional<std::vector<std::uint32_t>>> closed_databases(BackupC
                                                record->text, directory));
   }
   return std::move(directory.settings.restoring);
+}
+
+base::Status check_no_keys_lost(const std::optional<std::vector<std::uint32_t>>& closed) {
+  if (closed.has_value() && std::ranges::binary_search(*closed, cluster::kRestoreHasLostKeys)) {
+    return base::fail(base::ErrorCode::already_exists,
+                      "an unsafe recovery or a replacement may have lost restored keys: run "
+                      "'ostraka backup abandon', and restore again");
+  }
+  return {};
 }
 
 // Opens all other databases.
@@ -145,6 +155,7 @@ bool RestoreClosure::was_closed(std::uint32_t database) const {
 }
 
 base::Status RestoreClosure::close(std::vector<std::uint32_t> databases, const std::string& note) {
+  OSTRAKA_TRY(check_no_keys_lost(before_));
   if (before_.has_value() && position_in_marker(note).has_value() &&
       !std::ranges::includes(databases, *before_)) {
     return base::fail(base::ErrorCode::already_exists,
@@ -175,6 +186,7 @@ void RestoreClosure::undo() {
 
 base::Status RestoreClosure::check() {
   OSTRAKA_ASSIGN(const auto now, closed_databases(client_));
+  OSTRAKA_TRY(check_no_keys_lost(now));
   if (now.value_or(closed_) != closed_) {
     return base::fail(base::ErrorCode::conflict, "the restore was abandoned or replaced meanwhile");
   }

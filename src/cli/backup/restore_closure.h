@@ -37,11 +37,12 @@ class RestoreClosure {
   [[nodiscard]] base::Status read();
   [[nodiscard]] bool was_closed(std::uint32_t database) const;
   // `databases` are sorted, and `note` is the cluster's progress marker. Fails with already_exists
-  // if that would open a database that another restore has begun to load.
+  // if that would open a database that another restore has begun to load, or if restored keys may
+  // have been lost.
   [[nodiscard]] base::Status close(std::vector<std::uint32_t> databases, const std::string& note);
   // Takes back close(), if the cluster answers. Nothing may have been written since.
   void undo();
-  // Fails if the restore was abandoned or replaced meanwhile.
+  // Fails if the restore was abandoned or replaced meanwhile, or may have lost keys.
   [[nodiscard]] base::Status check();
   [[nodiscard]] base::Status open();
 

@@ -9,6 +9,7 @@ ostraka_module(
     api/keyspace_changes.cc
     api/keyspace_preview.cc
     api/keyspace_requests.cc
+    api/loss_advice.cc
     api/node_requests.cc
     api/replication_change.cc
     api/request_context.cc
@@ -59,6 +60,7 @@ ostraka_module(
     api/replication_change.h
     api/request_context.h
     api/retention.h
+    api/loss_advice.h
     api/standby_guard.h
     api/store_requests.h
     status/cache_metrics.h

@@ -1,6 +1,7 @@
 #include "cluster/controller/unsafe_recovery.h"
 
 #include "cluster/controller/lost_shards.h"
+#include "cluster/directory/restore_loss.h"
 #include "cluster/json_fields.h"
 #include "cluster/json_text.h"
 #include "cluster/migration/migration_records.h"
@@ -279,6 +280,9 @@ port::Task<base::Result<std::string>> ShardRecovery::recover(Search search,
     recovered.replica_nodes = {record.survivor};
     change.put(recovered);
     change.put(record);
+    if (is_being_restored(search.now.directory, each.shard.bounds.keyspace)) {
+      note_lost_restore(search.now.directory, change);
+    }
     begun.push_back({{"id", record.id.shard.value()},
                      {"successor", record.successor.value()},
                      {"node", member->name}});

@@ -3,6 +3,7 @@
 #include "cluster/admin/status/backup_status.h"
 #include "cluster/admin/status/change_streams.h"
 #include "cluster/directory/primary_backup_shards.h"
+#include "cluster/directory/restore_loss.h"
 #include "cluster/membership/members.h"
 #include "cluster/membership/voter_plan.h"
 #include "cluster/shared_storage/shared_storage_service.h"
@@ -103,6 +104,8 @@ class HealthCheck {
     if (!node_.closed.numbers().empty() &&
         node_.closed.numbers().back() >= chunk_store::kServesStoreKeys) {
       add("restore_unfinished", "", "A restore of the whole cluster has not finished.");
+    } else if (std::ranges::binary_search(node_.closed.numbers(), cluster::kRestoreHasLostKeys)) {
+      add("restore_unfinished", "", "A restore has not finished, and may have lost keys.");
     } else if (!node_.closed.numbers().empty()) {
       add("restore_unfinished", "", "A restore of database {} has not finished.",
           fmt::join(node_.closed.numbers().first(std::min(node_.closed.numbers().size(), 20UZ)),

@@ -1,6 +1,7 @@
 #include "node/recovery/survivor_directory.h"
 
 #include "cluster/directory/directory_access.h"
+#include "cluster/directory/restore_loss.h"
 #include "cluster/membership/member_certificates.h"
 #include "codec/cluster/access.h"
 #include "codec/command/operation.h"
@@ -167,6 +168,7 @@ base::Result<std::string> detach_directory(kv::StateMachine& meta_shard) {
   for (const model::ManualPlacementRecord& order : directory.orders) {
     change.remove(order.id);
   }
+  cluster::note_lost_restore(directory, change);
   // The other members cease to be members, but must be able to join with their certificates.
   if (auto access = codec::access_of(directory);
       access.has_value() && !access->certificates.empty()) {

@@ -39,11 +39,28 @@ const router::ShardMap& DrillOperator::map() {
   return world_.machine(leader.empty() ? world_.present().front() : leader).node()->router()->map();
 }
 
+void DrillOperator::run_a_moment(std::int64_t most_ms, std::int64_t messages) {
+  most_ms += messages * world_.options().link_latency_max.as_milliseconds();
+  world_.run_for(base::Duration::microseconds(world_.prng().between(0, most_ms * 1000)));
+}
+
 Operator::Answer DrillOperator::ask(const std::string& path, const Json& body) {
+  return request(path, body, /*insists=*/true);
+}
+
+Operator::Answer DrillOperator::ask_once(const std::string& path, const Json& body) {
+  return request(path, body, /*insists=*/false);
+}
+
+Operator::Answer DrillOperator::request(const std::string& path, const Json& body, bool insists) {
   const auto answer = std::make_shared<std::optional<Operator::Answer>>();
   const std::string text = body.is_null() ? "" : body.dump();
-  world_.admin_operator().insist(path, text,
-                                 [answer](const Operator::Answer& given) { *answer = given; });
+  const auto on_answer = [answer](const Operator::Answer& given) { *answer = given; };
+  if (insists) {
+    world_.admin_operator().insist(path, text, on_answer);
+  } else {
+    world_.admin_operator().ask(world_.present().front(), path, text, on_answer);
+  }
   while (!answer->has_value() && is_in_time("no node answers " + path + " " + text)) {
     world_.run_for(base::Duration::milliseconds(2));
   }
@@ -90,6 +107,23 @@ void DrillOperator::fill(std::uint32_t database) {
   }
 }
 
+void DrillOperator::await_migration() {
+  while (view("keyspace/show", {{"name", keyspace_.name}}).contains("move") &&
+         is_in_time("the database is not sharded")) {
+    world_.run_for(base::Duration::milliseconds(100));
+  }
+}
+
+void DrillOperator::await_keys() {
+  for (const std::string& key : drill_keys()) {
+    while (call(keyspace_.database, {"GET", key}, [] { return false; }).value_or(Reply()).text !=
+               key &&
+           is_in_time("the standby lacks " + key)) {
+      world_.run_for(base::Duration::milliseconds(100));
+    }
+  }
+}
+
 std::string DrillOperator::create_copy() {
   const std::uint32_t database = kFirstDatabase + ++copies_;
   Json fields = layout(fmt::format("restored{}", database), 2);
@@ -97,6 +131,15 @@ std::string DrillOperator::create_copy() {
   ask("keyspace/create", fields);
   fill(database);
   return fields["name"];
+}
+
+bool DrillOperator::is_spare(const std::string& node) {
+  const model::Configuration& members =
+      world_.machine(node).node()->store()->find(model::kMetaShard)->protocol().configuration();
+  const auto staying = std::ranges::count_if(members.voters, [&](const model::Member& voter) {
+    return voter.name != node && !world_.is_absent(voter.name);
+  });
+  return !members.is_joint() && 2 * static_cast<std::size_t>(staying) > members.voters.size();
 }
 
 void DrillOperator::lose(const std::string& node) {

@@ -40,15 +40,25 @@ class DrillOperator {
   // As a running node knows it.
   [[nodiscard]] const router::ShardMap& map();
 
+  // Runs for up to `most_ms`, and the time of that many messages.
+  void run_a_moment(std::int64_t most_ms, std::int64_t messages);
+
   Operator::Answer ask(const std::string& path, const Json& body);
+  // As ask(), but does not repeat a request that is refused for the moment.
+  Operator::Answer ask_once(const std::string& path, const Json& body);
   // The reply's object; empty if it has none.
   Json view(const std::string& path, const Json& body);
   // The fields of a request for this many shards, with the keyspace's replicas and storage.
   [[nodiscard]] Json layout(const std::string& name, int shards) const;
   void fill(std::uint32_t database);
+  void await_migration();
+  // Until a standby has what fill() has written to its primary.
+  void await_keys();
   // Returns the name of a new keyspace that stands for a restored backup.
   std::string create_copy();
 
+  // Whether the meta shard has a quorum without this node too.
+  [[nodiscard]] bool is_spare(const std::string& node);
   void lose(const std::string& node);
   void remove_lost_nodes();
   [[nodiscard]] bool has_key_on_lost_node();
@@ -58,6 +68,7 @@ class DrillOperator {
   bool repair_lost_shard(const std::string& keyspace);
 
  private:
+  Operator::Answer request(const std::string& path, const Json& body, bool insists);
   // Repeats the command until it succeeds, or until `is_excused`.
   std::optional<Reply> call(std::uint32_t database, const std::vector<std::string>& command,
                             const std::function<bool()>& is_excused);

@@ -14,19 +14,11 @@
 namespace ostraka::sim::internal {
 namespace {
 
-// A standby refuses resharding, and the meta shard must keep its quorum.
-bool can_lose_node(World& world) {
-  return !world.violation() && world.clusters().size() == 1 && world.present().size() >= 3;
-}
+// The meta shard must keep its quorum.
+bool can_lose_node(World& world) { return !world.violation() && world.present().size() >= 3; }
 
 bool draws_shared_storage(World& world) {
   return world.options().has_store && world.prng().chance(1, 2);
-}
-
-// Runs for up to `most_ms`, and the time of that many messages.
-void run_a_moment(World& world, std::int64_t most_ms, std::int64_t messages) {
-  most_ms += messages * world.options().link_latency_max.as_milliseconds();
-  world.run_for(base::Duration::microseconds(world.prng().between(0, most_ms * 1000)));
 }
 
 class MigrationDrill {
@@ -69,10 +61,7 @@ class MigrationDrill {
   void prepare() {
     if (procedure_ == Procedure::unshard) {
       operator_.ask("keyspace/alter", operator_.layout(name_, 3));
-      while (operator_.view("keyspace/show", {{"name", name_}}).contains("move") &&
-             operator_.is_in_time("the database is not sharded")) {
-        world_.run_for(base::Duration::milliseconds(100));
-      }
+      operator_.await_migration();
     } else if (procedure_ != Procedure::shard) {
       Json fields = operator_.layout(name_, 3);
       fields["database"] = database_;
@@ -98,7 +87,7 @@ class MigrationDrill {
     while (awaits_cutover && is_copying() && operator_.is_in_time("the copy does not end")) {
       world_.run_for(base::Duration::milliseconds(1));
     }
-    run_a_moment(world_, 90, 12);
+    operator_.run_a_moment(90, 12);
   }
 
   // Returns false when nothing is left to do.
@@ -245,24 +234,14 @@ class PlacementDrill {
 
   void await_moment() {
     if (is_ring() || world_.prng().chance(1, 4)) {
-      run_a_moment(world_, is_ring() ? 3'000 : 400, 12);
+      operator_.run_a_moment(is_ring() ? 3'000 : 400, 12);
       return;
     }
     const base::Instant limit = world_.now() + base::Duration::seconds(20);  // it may be refused
     while (!has_begun() && world_.now() < limit && !world_.violation()) {
       world_.run_for(base::Duration::microseconds(500));
     }
-    run_a_moment(world_, changes_bounds() ? 10 : 1'500, changes_bounds() ? 4 : 12);
-  }
-
-  // Whether the meta shard has a quorum without this node too.
-  bool is_spare(const std::string& name) {
-    const model::Configuration& members =
-        world_.machine(name).node()->store()->find(model::kMetaShard)->protocol().configuration();
-    const auto staying = std::ranges::count_if(members.voters, [&](const model::Member& voter) {
-      return voter.name != name && !world_.is_absent(voter.name);
-    });
-    return !members.is_joint() && 2 * static_cast<std::size_t>(staying) > members.voters.size();
+    operator_.run_a_moment(changes_bounds() ? 10 : 1'500, changes_bounds() ? 4 : 12);
   }
 
   // Mostly the nodes that have the subject.
@@ -270,7 +249,7 @@ class PlacementDrill {
     const int count = operator_.keyspace().replicas == 1 || is_ring() ? 1 : 2;
     for (int i = 0; i < count; ++i) {
       std::vector<std::string> nodes = world_.present();
-      std::erase_if(nodes, [this](const std::string& name) { return !is_spare(name); });
+      std::erase_if(nodes, [this](const std::string& name) { return !operator_.is_spare(name); });
       std::vector<std::string> holders = nodes;
       std::erase_if(holders, [this](const std::string& name) {
         return world_.machine(name).node()->store()->find(subject_.id) == nullptr;

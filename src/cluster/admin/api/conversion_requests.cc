@@ -5,6 +5,7 @@
 #include "cluster/directory/change_stream_definition.h"
 #include "cluster/directory/conversion_definition.h"
 #include "cluster/directory/definition_fields.h"
+#include "cluster/directory/restore_loss.h"
 #include "cluster/keyspace_settings/settings.h"
 #include "cluster/migration/migration_obstacles.h"
 #include "cluster/migration/migration_records.h"
@@ -310,6 +311,9 @@ base::Result<KeyspacePlan> plan_replacement(const RequestContext& context,
     keep_abandoned_target(directory, replaced, plan.change);
   }
   keep_size_limit(directory, replaced, *found, plan.change);
+  if (std::ranges::binary_search(directory.settings.restoring, replaced.database)) {
+    cluster::note_lost_restore(directory, plan.change);
+  }
   if (!is_hidden(*found)) {
     cluster::remove_hidden_keyspaces(directory, found->database, plan.change);
   }

@@ -1,6 +1,7 @@
 // Administrative requests about shards: list, split, merge, move, leadership transfer and unsafe
 // recovery.
 #include "cluster/admin/api/handlers.h"
+#include "cluster/admin/api/loss_advice.h"
 #include "cluster/admin/views/keyspace_view.h"
 #include "cluster/directory/definition_fields.h"
 #include "cluster/directory/etcd_definition.h"
@@ -355,10 +356,11 @@ port::Task<Reply> recover_shard(RequestContext* context, std::string body,
     return controller.silence_duration(node);
   };
   Reply reply = co_await port::completion<Reply>([&](const auto& done) {
-    context->parts().recovery.handle(body, std::move(now), cluster_info, silence, done);
+    context->parts().recovery.handle(body, now, cluster_info, silence, done);
   });
   controller.hurry();
-  co_return reply;
+  OSTRAKA_CO_ASSIGN(std::string text, std::move(reply));
+  co_return with_loss_advice(now.directory, std::move(text));
 }
 
 }  // namespace ostraka::admin

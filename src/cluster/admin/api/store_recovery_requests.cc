@@ -5,6 +5,7 @@
 #include "cluster/admin/api/store_requests.h"
 #include "cluster/directory/definition_fields.h"
 #include "cluster/directory/keyspace_definition.h"
+#include "cluster/directory/restore_loss.h"
 #include "cluster/json_fields.h"
 #include "cluster/json_text.h"
 #include "cluster/membership/members.h"
@@ -143,6 +144,9 @@ port::Task<Reply> replace_lost_shards(RequestContext* context, std::string body,
     OSTRAKA_CO_ASSIGN(Json ids,
                       put_with_members(*context, now.directory, keyspace, range.shards, change));
     remove_lost_shard(now.directory, each.shard, change);
+    if (cluster::is_being_restored(now.directory, keyspace.id)) {
+      cluster::note_lost_restore(now.directory, change);
+    }
     rows.push_back({{"id", each.shard.id.value()},
                     {"successors", std::move(ids)},
                     {"lost_after_ms", range.lost_after.as_milliseconds()}});

@@ -47,7 +47,9 @@ constexpr auto kKinds = std::to_array<FindingKind>({
     {"data_damaged", critical, "None while other replicas are intact.",
      "The node repairs its data. Check its disk.", "ostraka status"},
     {"standby_failing", critical, "None, but a failover would lose more and more writes.",
-     "Check the link to the other cluster.", "ostraka standby status"},
+     "Check the link to the other cluster. If that cluster is lost for good, run 'ostraka standby "
+     "promote' on a standby, and 'ostraka standby detach' on a primary.",
+     "ostraka standby status"},
     {"requests_failing", critical, "Clients get errors.",
      "Resolve the other findings first. For BUSY, reduce the load or add nodes.",
      "ostraka keyspace top"},

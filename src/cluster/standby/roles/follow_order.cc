@@ -17,6 +17,7 @@ namespace ostraka::standby {
 namespace {
 
 constexpr base::Duration kFollowStepLimit = base::Duration::seconds(4);
+constexpr base::Duration kGreetingLimit = base::Duration::seconds(2);
 
 // Finds a key of an unsharded database, a function, or the note of a running restore.
 codec::CommandBuilder any_key_command(const model::Directory& directory) {
@@ -79,6 +80,22 @@ port::Task<base::Result<bool>> is_cluster_empty(const Control* control,
   co_return is_unused_etcd_store(status);
 }
 
+// A lost shard keeps the old primary from accepting the handover. The new primary has all its
+// writes. A promoted cluster may lack some, but it has left the pair, and so refuses the greeting.
+port::Task<base::Status> check_has_taken_over(Control* control, std::vector<std::string> primary,
+                                              ControlRequest request) {
+  // It has the proposed ID if its reply to an earlier order was lost.
+  for (const std::uint64_t id : {request.pair.id, request.follow.proposed_id}) {
+    const ControlRequest hello{.kind = ControlKind::hello, .pair = {id, request.pair.term + 1}};
+    if ((co_await control->call(primary, hello, kGreetingLimit)).has_value()) {
+      co_return {};
+    }
+  }
+  co_return base::fail(base::ErrorCode::invalid_argument,
+                       "this cluster is demoting, and the other cluster has not taken over: see "
+                       "'ostraka standby status'");
+}
+
 }  // namespace
 
 port::Task<base::Result<Status>> order_follow(Control* control, FollowOrder order,
@@ -112,6 +129,9 @@ port::Task<base::Result<Status>> order_follow(Control* control, FollowOrder orde
   };
   OSTRAKA_CO_ASSIGN(const RoleRecord before, co_await control->agent.change(propose));
 
+  if (before.role == model::ClusterRole::demoting) {
+    OSTRAKA_CO_TRY(co_await check_has_taken_over(control, order.primary, request));
+  }
   if (!order.discards && before.role == model::ClusterRole::primary) {
     OSTRAKA_CO_ASSIGN(request.follow.may_erase, co_await is_cluster_empty(control, &directory));
   }

@@ -47,18 +47,23 @@ bool names_default_database(const model::Directory& directory, const std::string
 }
 
 base::Status exclude_keyspace(Draft& draft, const std::string& name) {
-  OSTRAKA_TRY(check_may_exclude(draft));
-  if (names_default_database(draft.directory, name)) {
+  const bool follows = draft.record.role == model::ClusterRole::standby;
+  OSTRAKA_TRY(follows ? check_may_exclude(draft) : base::Status());
+  if (follows && names_default_database(draft.directory, name)) {
     return base::fail(base::ErrorCode::invalid_argument, "databases 0 to 15 cannot be excluded");
   }
   model::KeyspaceId copy;
   for (const model::KeyspaceRecord& keyspace : draft.directory.keyspaces) {
-    if (keyspace.name != name ||
-        std::ranges::count(draft.progress.parts, keyspace.id, &PartProgress::local) == 0) {
-      continue;
+    if (keyspace.name == name &&
+        (follows ? std::ranges::count(draft.progress.parts, keyspace.id, &PartProgress::local) > 0
+                 : can_be_followed(keyspace) && !is_hidden(keyspace))) {
+      copy = keyspace.id;
+      draft.dropped.push_back(copy);
     }
-    copy = keyspace.id;
-    draft.dropped.push_back(copy);
+  }
+  if (!follows && copy.is_none()) {
+    return base::fail(base::ErrorCode::not_found,
+                      fmt::format("there is no replicated keyspace '{}' with shards", name));
   }
   const auto is_of_copy = [copy](const StagedChanges& each) { return each.keyspace == copy; };
   StagedTimestamp abandoned = draft.progress.staged;
@@ -67,6 +72,7 @@ base::Status exclude_keyspace(Draft& draft, const std::string& name) {
   draft.update = [name, copy, is_of_copy](Progress& progress) {
     progress.excluded.push_back(name);
     std::erase_if(progress.parts, [copy](const PartProgress& part) { return part.local == copy; });
+    std::erase_if(progress.retired, [copy](const RetiredPart& part) { return part.local == copy; });
     std::erase_if(progress.staged.keyspaces, is_of_copy);
   };
   return {};
@@ -106,7 +112,10 @@ Decide store_inventory(PairId pair, Inventory inventory) {
 }
 
 base::Status set_excluded(Draft& draft, const std::string& name, bool is_excluded) {
-  if (draft.record.role != model::ClusterRole::standby) {
+  // These two wait for every shard, so they need a way to give up a keyspace that has lost one.
+  const bool is_waiting = draft.record.role == model::ClusterRole::promoting ||
+                          draft.record.role == model::ClusterRole::fenced;
+  if (draft.record.role != model::ClusterRole::standby && !(is_excluded && is_waiting)) {
     return base::fail(base::ErrorCode::invalid_argument,
                       fmt::format("run this on the standby; this cluster's role is {}",
                                   name_of(draft.record.role)));

@@ -85,11 +85,15 @@ port::Task<> run_fenced_role(Run* run, model::Directory directory) {
     while (run->record.state.lost.has_value() && is_available(*run->record.state.lost, run->host)) {
       co_await run->changed.wait();
     }
-    const base::Result<LostWrites> lost =
+    base::Result<LostWrites> lost =
         co_await save_lost_writes(&run->host, directory, run->record, &blocker);
     blocker.clear();
     if (!lost.has_value()) {
       co_await run->fail({lost.error().code, "saving the lost writes: " + lost.error().context});
+    }
+    for (const std::string& name : run->store.progress().excluded) {
+      lost->incomplete_because += fmt::format("{}keyspace '{}' was excluded",
+                                              lost->incomplete_because.empty() ? "" : "; ", name);
     }
     run->host.log.write(
         cluster::LogLevel::warning,

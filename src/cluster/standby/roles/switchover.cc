@@ -4,6 +4,7 @@
 #include "base/planted_bug.h"
 #include "cluster/standby/shards/close_timestamp.h"
 #include "port/task/combine.h"
+#include "port/task/wait.h"
 
 #include <fmt/format.h>
 
@@ -12,6 +13,9 @@
 
 namespace ostraka::standby {
 namespace {
+
+// Longer than an attempt.
+constexpr base::Duration kDecisionOverdue = base::Duration::seconds(8);
 
 // Returns the primary's last change.
 port::Task<base::Result<codec::Timestamp>> demote_primary(Run* run) {
@@ -95,6 +99,13 @@ port::Task<> take_over_or_cancel(Run* run) {
   OSTRAKA_UNREACHABLE("the commit that decides an attempt ends the run");
 }
 
+port::Task<> report_overdue_decision(Run* run) {
+  co_await port::delay(kDecisionOverdue);
+  run->blockers.emplace_back(
+      "the standby has not ended the switchover; if it is lost for good, run 'ostraka standby "
+      "detach --force'");
+}
+
 port::Task<> announce_cancellation(Run* run) {
   // A cluster that has left the pair needs no cancellation, so any outcome ends the attempt.
   (void)co_await run->peer->repeat({.kind = ControlKind::cancel,
@@ -124,6 +135,7 @@ port::Task<> run_switchovers(Run* run) {
 }
 
 port::Task<> run_demotion(Run* run, std::vector<model::KeyspaceId> parts) {
+  run->tasks.spawn(report_overdue_decision(run));
   // A prepared transaction still commits behind the fence, after any change that is known before.
   const FenceOutcome drained =
       co_await run->fence({.parts = std::move(parts),

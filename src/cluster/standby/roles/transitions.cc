@@ -57,9 +57,9 @@ base::Status check_may_follow(const RoleRecord& record) {
     return refuse_step(
         "this cluster has a standby of its own: end that pairing with 'ostraka standby detach'");
   }
-  if (record.role == ClusterRole::demoting || record.role == ClusterRole::promoting) {
-    return refuse_step(
-        fmt::format("this cluster is {}: see 'ostraka standby status'", name_of(record.role)));
+  // order_follow() lets a demoting cluster follow only the standby that has taken over.
+  if (record.role == ClusterRole::promoting) {
+    return refuse_step("this cluster is promoting: see 'ostraka standby status'");
   }
   if (record.role == ClusterRole::fenced && !record.state.lost.has_value()) {
     return base::fail(base::ErrorCode::busy,

@@ -225,6 +225,21 @@ TEST_F(SwitchoverTest, ALateRequestOfACancelledAttemptHasNoEffect) {
   EXPECT_TRUE(shows("a", "SET k w", "OK"));
 }
 
+// A promoted cluster may lack writes, which the old primary must save first.
+TEST_F(SwitchoverTest, ADemotingClusterDoesNotDiscardItsDataForAPromotedOne) {
+  start_pair(1);
+  set_latency("a", "b", Duration::milliseconds(10));
+  Post& call = switch_until("b", 1);
+  partition("a", "b");
+  ASSERT_TRUE(run_until([&call] { return call.closed; }));
+  ASSERT_EQ(refusal(order("b", "promote")), "accepted");
+  ASSERT_EQ(refusal(order("b", "detach")), "accepted");  // it no longer fences the old primary
+  heal("a", "b");
+  EXPECT_TRUE(run_until([this] { return status("a").dump().contains("standby detach --force"); }));
+  EXPECT_THAT(refusal(follow("a", "b", {{"discard", true}})), HasSubstr("has not taken over"));
+  EXPECT_EQ(status("a")["role"], "demoting");
+}
+
 TEST_F(SwitchoverTest, ThePrimaryKeepsWritingIfItCannotCallTheStandby) {
   start_pair(1);
   ASSERT_EQ(refusal(follow("b", "a", {{"advertise", {"b1:9"}}})), "accepted");

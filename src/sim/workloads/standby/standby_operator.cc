@@ -284,6 +284,9 @@ void StandbyOperator::advance(base::Duration after) {
     isolate(*isolated_);
   }
   world_.scheduler().schedule(world_.now() + after, sim_ports::OwnerId{}, [this] {
+    if (has_ended_) {
+      return;
+    }
     if (steps_.empty()) {
       plan_next();
     }
@@ -311,7 +314,7 @@ void StandbyOperator::ask(const std::string& path, const std::string& body,
 void StandbyOperator::on_status(const Operator::Answer& answer) {
   const Step& step = steps_.front();
   const auto status = nlohmann::json::parse(answer.body, nullptr, /*allow_exceptions=*/false);
-  if (!status.contains("role")) {
+  if (has_ended_ || !status.contains("role")) {
     advance(kStatusPoll);
     return;
   }

@@ -39,6 +39,7 @@ class StandbyOperator {
   StandbyOperator(Site& primary, Site& standby, World* lock, StandbyPlan plan);
 
   void start();
+  void stop() { has_ended_ = true; }
   // What the operator is waiting for; empty if the standby follows and no operation is running.
   [[nodiscard]] const std::string& unfinished() const { return unfinished_; }
   [[nodiscard]] Site& primary() { return *primary_; }
@@ -90,7 +91,8 @@ class StandbyOperator {
   std::deque<Step> steps_;
   std::size_t begun_ = 0;     // operations
   Site* isolated_ = nullptr;  // from the other clusters
-  bool is_stopped_ = false;
+  bool is_stopped_ = false;   // the standby
+  bool has_ended_ = false;
   bool is_synchronous_ = false;
   std::int64_t term_ = 0;  // when the standby was last seen to follow
   std::string unfinished_ = "the standby has not started";

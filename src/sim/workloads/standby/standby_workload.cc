@@ -173,6 +173,7 @@ std::string StandbyWorkload::judge() {
     return "I-S2: at the quiet end " + difference;
   }
   world_.mark("standby_compared");
+  operator_.stop();                // a drill may follow
   check_quiet_end(second_.world);  // the runner checks the first cluster
   // An unsafe recovery may discard acknowledged writes.
   return world_.marks().contains("operator_recover_lost")
