@@ -158,7 +158,14 @@ void SimExecutor::schedule_turn() {
 }
 
 void SimExecutor::drain_turn() {
-  while (!posted_.empty()) {
+  // Work that polls for a later event would otherwise stop simulated time for good.
+  constexpr std::int64_t kClosuresPerInstant = 100'000;
+  for (std::int64_t done = 0; !posted_.empty(); ++done) {
+    if (done == kClosuresPerInstant) {
+      scheduler_.pause(owner_, scheduler_.now() + base::Duration::microseconds(done));
+      schedule_turn();
+      break;
+    }
     port::Closure closure = std::exchange(posted_.front(), {});
     posted_.pop_front();
     closure();

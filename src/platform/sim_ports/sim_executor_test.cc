@@ -3,6 +3,7 @@
 
 #include <gtest/gtest.h>
 
+#include <functional>
 #include <string>
 
 namespace ostraka::sim_ports {
@@ -64,6 +65,20 @@ TEST_F(SimExecutorTest, ACrashDropsEverythingPending) {
   executor.reset();
   run_for(Duration::seconds(1));
   EXPECT_EQ(log, "");
+}
+
+TEST_F(SimExecutorTest, WorkThatPollsLetsTimePass) {
+  executor->run_blocking(0, [] {}, [this] { log += "done"; });
+  int polls_left = 1'000'000;
+  std::function<void()> poll = [&] {
+    if (log.empty() && --polls_left > 0) {
+      executor->post(poll);
+    }
+  };
+  poll();
+  run_for(Duration::seconds(1));
+  EXPECT_EQ(log, "done");
+  EXPECT_GT(polls_left, 0);
 }
 
 TEST_F(SimExecutorTest, APausedProcessRunsLaterAndItsClockGoesOn) {
