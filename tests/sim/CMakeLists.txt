@@ -60,7 +60,7 @@ if(TARGET ostraka AND BUILD_TESTING AND NOT OSTRAKA_FUZZ AND NOT OSTRAKA_SANITIZ
                        swarm:1605320142 swarm:1121850294 swarm:1010710087
                        swarm:1919350178 swarm:1305110332 swarm:1581870213 swarm:1867810209
                        swarm:1664670115 swarm:1664670206 swarm:1277860077
-                       swarm:1124020122 swarm:1631880172 swarm:1631880088)
+                       swarm:1124020122 swarm:1631880172 swarm:1631880088 swarm:1693510062)
     string(REPLACE ":" ";" parts ${run})
     list(GET parts 0 scenario)
     list(GET parts 1 seed)

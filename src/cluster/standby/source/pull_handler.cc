@@ -125,7 +125,8 @@ class Pull {
     if (!collected.has_value() && collected.error().code == base::ErrorCode::stale_epoch) {
       OSTRAKA_CO_TRY(co_await check_no_part_is_lost());
     }
-    if (!collected.has_value() && collected.error().code == base::ErrorCode::cursor_too_old) {
+    if (!collected.has_value() && (collected.error().code == base::ErrorCode::cursor_too_old ||
+                                   collected.error().code == base::ErrorCode::history_diverged)) {
       OSTRAKA_CO_TRY(co_await check_no_part_was_replaced());
     }
     OSTRAKA_CO_TRY(collected);
@@ -231,8 +232,8 @@ class Pull {
     co_return {};
   }
 
-  // A replacement restarts change logs, which would stop the standby. The next pull leaves the part
-  // out, so that the standby copies only that keyspace again.
+  // A replacement restarts change logs and brings other timelines, which would stop the standby.
+  // The next pull leaves the part out, so that the standby copies only that keyspace again.
   port::Task<base::Status> check_no_part_was_replaced() {
     OSTRAKA_CO_ASSIGN(const cluster::ReadDirectory now, co_await dependencies_.directory.read());
     for (const auto& [part, copied_at] : request_.parts) {
