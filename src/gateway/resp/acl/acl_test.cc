@@ -264,6 +264,21 @@ TEST_F(UsersTest, ListenToTheirChannelsOnly) {
             "*3\r\n$10\r\npsubscribe\r\n$6\r\nnews.*\r\n:1\r\n");
 }
 
+TEST_F(UsersTest, HearOnlyOfTheKeysOfTheirDatabases) {
+  load("user app on >pw ~* &* +@all db=3");
+  const auto client = login("app");
+  client->command("PSUBSCRIBE *");
+  const auto other = world.connect();
+  for (const char* channel : {"__keyspace@0__:secret", "__keyevent@30__:set"}) {
+    other->command(std::string("PUBLISH ") + channel + " secret");
+    EXPECT_EQ(client->take(), "") << channel;
+  }
+  for (const char* channel : {"__keyspace@3__:own", "news"}) {
+    other->command(std::string("PUBLISH ") + channel + " set");
+    EXPECT_TRUE(client->take().contains(channel)) << channel;
+  }
+}
+
 TEST_F(UsersTest, NewPermissionsApplyToConnectedClients) {
   load("user app on >pw ~* &news +@all\nuser gone on >pw &news +@all");
   const auto client = login("app");

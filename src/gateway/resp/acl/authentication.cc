@@ -172,14 +172,13 @@ std::string select_permission_error(ServerContext& server, const ClientState& cl
   const std::string number = std::to_string(database);
   // At a Redis Cluster address the number is always 0, whatever the keyspace.
   const bool is_selected = server.options.cluster == nullptr && database == client.database.number;
-  if (!client.user->has_all_databases) {
-    const DatabaseChoice choice = is_selected
-                                      ? DatabaseChoice(current_database(server, client.database))
-                                      : find_database(server, database);
-    if (!choice.has_value() || !may_use_database(server, *client.user, *choice)) {
-      return deny(server, client,
-                  {.any = true, .right = auth::Permission::database, .object = number});
-    }
+  const DatabaseChoice choice = is_selected
+                                    ? DatabaseChoice(current_database(server, client.database))
+                                    : find_database(server, database);
+  if (choice.has_value() ? !may_use_database(server, *client.user, *choice)
+                         : !client.user->has_all_databases) {
+    return deny(server, client,
+                {.any = true, .right = auth::Permission::database, .object = number});
   }
   const std::array<base::ByteView, 2> select{"select", number};
   return is_selected ? std::string()

@@ -96,7 +96,7 @@ auth::MissingPermission missing_permission(const ServerContext& server, const au
                                            const SelectedDatabase* selected,
                                            const CommandSpec& spec, Arguments args) {
   const auth::MissingPermission missing = missing_permission(user, spec, args);
-  if (missing.any || user.has_all_databases) {
+  if (missing.any || (user.has_all_databases && (selected == nullptr || !selected->is_etcd))) {
     return missing;
   }
   const bool may_use_selected = selected == nullptr || !uses_selected_database(spec, args) ||

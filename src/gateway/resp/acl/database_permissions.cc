@@ -1,6 +1,7 @@
 #include "gateway/resp/acl/database_permissions.h"
 
 #include "gateway/auth/database_rules.h"
+#include "gateway/resp/acl/command_catalog.h"
 #include "gateway/resp/database/databases.h"
 #include "gateway/resp/server/cache_commands.h"
 
@@ -54,6 +55,10 @@ bool reaches_all_databases(const CommandSpec& spec, Arguments args) {
 
 bool may_use_database(const ServerContext& server, const auth::User& user,
                       const SelectedDatabase& database) {
+  // Its clients have other credentials, so it must be named, unless the user could do that itself.
+  if (database.is_etcd && user.has_all_databases) {
+    return user.may_run(catalog_index(CommandId::acl_setuser));
+  }
   if (const std::optional<KeyspaceNames> names = server.info.names_of(database.keyspace)) {
     return auth::may_use_database(user, names->database, names->name);
   }

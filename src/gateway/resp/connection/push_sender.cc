@@ -1,6 +1,8 @@
 #include "gateway/resp/connection/push_sender.h"
 
 #include "gateway/resp/acl/authentication.h"
+#include "gateway/resp/acl/database_permissions.h"
+#include "gateway/resp/database/databases.h"
 
 #include <utility>
 
@@ -32,6 +34,26 @@ void PushSender::push(base::ByteView message) {
       connection->flush();
     }
   });
+}
+
+// An address with one keyspace calls it database 0.
+bool PushSender::may_hear_of(std::uint32_t database) const {
+  if (keyspace != nullptr && keyspace->database().has_value()) {
+    database = *keyspace->database();
+  }
+  const DatabaseChoice choice = cluster != nullptr && database == 0
+                                    ? DatabaseChoice(current_database(server_, client_.database))
+                                    : find_database(server_, database);
+  return choice.has_value() && may_use_database(server_, *client_.user, *choice);
+}
+
+void PushSender::on_message(ChannelMessage& message) {
+  if (client_.user->has_all_databases ||
+      message.database()
+          .transform([this](auto number) { return may_hear_of(number); })
+          .value_or(true)) {
+    push(message.encoded(client_.protocol));
+  }
 }
 
 void PushSender::on_gap() {

@@ -18,12 +18,14 @@ class PushSender final : public ChannelListener, public MonitorClient {
   // All messages of one turn are flushed together at its end.
   void push(base::ByteView message);
 
-  void on_message(ChannelMessage& message) override { push(message.encoded(client_.protocol)); }
+  void on_message(ChannelMessage& message) override;
   void on_gap() override;
   [[nodiscard]] bool on_monitor_line(base::ByteView line) override;
   void on_monitor_overflow() override;
 
  private:
+  [[nodiscard]] bool may_hear_of(std::uint32_t database) const;
+
   ServerContext& server_;
   ClientState& client_;
   const ClientSocket& socket_;

@@ -225,6 +225,24 @@ TEST_F(EtcdKeyspaceTest, ALeaderKeepsItsTokenWhenItChangesItsValue) {
           {"OSTRAKA.LEADER vote", "*2 $3 ann :3"}});
 }
 
+TEST_F(EtcdKeyspaceTest, IsClosedToAUserUntilItIsGranted) {
+  ASSERT_TRUE(users
+                  ->load("user app on >pw ~* &* +@all -@admin -@dangerous\n"
+                         "user kube on >pw ~* &* +@all -@admin db=0,30")
+                  .has_value());
+  expect({{"SET /registry/secrets/a secret", "+OK"}});
+  client = connect("app");
+  expect({{"GET /registry/secrets/a", "-NOPERM"},
+          {"DEL /registry/secrets/a", "-NOPERM"},
+          {"SCAN 0", "-NOPERM"},
+          {"OSTRAKA.SCAN PLAN 2", "-NOPERM"},
+          {"OSTRAKA.LEASE GRANT 5", "-NOPERM"},
+          {"SELECT 0", "+OK"},
+          {"SET own 1", "+OK"}});
+  client = connect("kube");
+  expect({{"GET /registry/secrets/a", "$6 secret"}});
+}
+
 TEST_F(EtcdKeyspaceTest, AclPatternsCoverDerivedKeys) {
   ASSERT_TRUE(users->load("user ann on >pw ~a* ~job +@all").has_value());
   grant({1, 2});

@@ -89,6 +89,14 @@ base::ByteView ChannelMessage::encoded(codec::RespProtocol protocol) {
   return text;
 }
 
+std::optional<std::uint32_t> ChannelMessage::database() const {
+  const base::ByteView text = database_part_of(message_);
+  std::uint32_t number = 0;
+  return std::from_chars(text.data(), text.data() + text.size(), number).ec == std::errc()
+             ? std::optional(number)
+             : std::nullopt;
+}
+
 Channels::Channel& Channels::channel(ChannelKind kind, base::ByteView name) {
   Names& names = of(kind);
   const auto found = names.find(name);

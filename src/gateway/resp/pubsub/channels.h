@@ -20,6 +20,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <optional>
 #include <string>
 #include <unordered_map>
 #include <vector>
@@ -37,6 +38,8 @@ class ChannelMessage {
                  const codec::PublishedMessage& message)
       : kind_(kind), pattern_(pattern), message_(message) {}
   [[nodiscard]] base::ByteView encoded(codec::RespProtocol protocol);
+  // The number in the channel of a keyspace notification.
+  [[nodiscard]] std::optional<std::uint32_t> database() const;
 
  private:
   codec::ChannelKind kind_;

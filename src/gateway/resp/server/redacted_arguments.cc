@@ -44,10 +44,10 @@ std::vector<base::ByteView> redact_passwords(Arguments args) {
     hide(1, 1);
   } else if (spec->id == CommandId::acl_setuser) {
     hide(2, args.size());
-  } else if (spec->id == CommandId::hello) {
-    // A client name may also be "auth"; hiding too much is safer than hiding too little.
+  } else if (spec->id == CommandId::hello || spec->id == CommandId::migrate) {
+    // A name may also be "auth"; hiding too much is safer than hiding too little.
     for (std::size_t i = 1; i < args.size(); ++i) {
-      if (equals_ignoring_case(args[i], "auth")) {
+      if (equals_ignoring_case(args[i], "auth") || equals_ignoring_case(args[i], "auth2")) {
         hide(i + 1, 2);
       }
     }

@@ -107,7 +107,8 @@ TEST_F(Slow, PasswordsAreNotInTheLog) {
   for (const char* args :
        {"AUTH secret", "AUTH default secret", "AUTH a b secret", "HELLO 2 AUTH default secret",
         "HELLO 2 SETNAME auth AUTH default secret", "CONFIG SET requirepass secret",
-        "ACL SETUSER a on >secret"}) {
+        "ACL SETUSER a on >secret", "MIGRATE host 1 k 0 5 AUTH secret",
+        "MIGRATE host 1 k 0 5 AUTH2 user secret"}) {
     client->command(args);
     EXPECT_EQ(newest().back(), "(redacted)") << args;
   }
