@@ -5,6 +5,7 @@
 #include "codec/types/collection.h"
 #include "port/engine_cache.h"
 #include "storage/kv/apply/limits.h"
+#include "storage/kv/apply/memory_limits.h"
 #include "storage/kv/multi_leader/key_cells.h"
 #include "storage/kv/txn/plain_commands.h"
 #include "storage/kv/types/collection/collection.h"
@@ -113,6 +114,7 @@ bool Prefetcher::begin_batch() {
     return false;
   }
   has_unfinished_list_ = false;
+  dropped_bytes_ = 0;
   const port::EngineCacheCounters counters = cache->counters();
   const std::uint64_t accesses = counters.fetches + counters.blocking_reads;
   if (std::exchange(disk_accesses_, accesses) != accesses) {
@@ -225,8 +227,10 @@ void Prefetcher::read_for(const Operation& operation) {
   const bool needs_dry_run =
       operation.code == OpCode::merge_cells || reads_unnamed_keys(operation.code) ||
       (names_stored_keys(operation) && read_keys(operation) == Record::has_rows);
+  // Apply refuses these reads, but a dry run sees one operation at a time.
+  const bool is_refused = dropped_bytes_ > kEntryReturnedBytesMax && codec::is_read(operation.code);
   // An import writes rows without reading them.
-  if (needs_dry_run && operation.code != OpCode::import_chunk && is_dry_run_due()) {
+  if (needs_dry_run && !is_refused && operation.code != OpCode::import_chunk && is_dry_run_due()) {
     dry_run(operation);
   }
 }
@@ -345,6 +349,7 @@ bool Prefetcher::dry_run(const Operation& operation) {
                  : operations_.execute({&operation, 1}, kDryRunVersion, dropped);
   }
   std::swap(elements.on_write, on_write);
+  dropped_bytes_ += scratch_.size();
   if (scratch_.size() > kScanBytesMax) {
     std::string().swap(scratch_);
   }

@@ -71,6 +71,7 @@ class Prefetcher {
   bool reads_old_values_ = false;     // even a blind write reads its key
   std::optional<Overlay> overlay_;    // only within read_for()
   std::uint64_t disk_accesses_ = 0;   // of the engine, at the last read_for()
+  std::size_t dropped_bytes_ = 0;     // the results of the batch's dry runs
   std::uint64_t warm_dry_runs_ = 0;   // that were due since the engine last needed the disk
   bool is_sampling_ = false;          // for a whole batch, however many dry runs it needs
   bool may_miss_ = false;             // otherwise only long lists are read
