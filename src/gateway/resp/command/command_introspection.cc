@@ -94,14 +94,24 @@ bool has_category(const CommandSpec& spec, base::ByteView category) {
   });
 }
 
-}  // namespace
-
-void answer_command(LocalContext& /*context*/, Arguments /*words*/, RespWriter& reply) {
+std::string all_info(codec::RespProtocol protocol) {
+  std::string text;
+  RespWriter reply(text, protocol);
   const auto commands = top_level();
   reply.array(commands.size());
   for (const CommandSpec* spec : commands) {
     write_info(*spec, reply);
   }
+  return text;
+}
+
+}  // namespace
+
+// Rendered once, because a transaction that repeats the command is answered in one turn.
+void answer_command(LocalContext& /*context*/, Arguments /*words*/, RespWriter& reply) {
+  static const std::string kResp2 = all_info(codec::RespProtocol::resp2);
+  static const std::string kResp3 = all_info(codec::RespProtocol::resp3);
+  reply.out().append(reply.is_resp3() ? kResp3 : kResp2);
 }
 
 void answer_command_count(LocalContext& /*context*/, Arguments /*words*/, RespWriter& reply) {
